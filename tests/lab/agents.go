@@ -56,8 +56,11 @@ sed -n '` + heartbeatCommands + `' printed >commands
 bash -ex commands </dev/null`
 
 // heartbeatCommands is a program for sed. It selects the commands that configure Pacemaker, but not
-// those for fencing, which is configured already and whose passwords are not printed.
-const heartbeatCommands = `/^pcs cluster cib /,$ { / stonith /d; / fence-/d; s/ocf:holdfast:/ocf:heartbeat:/; p }`
+// those for fencing, which is configured already and whose passwords are not printed. It removes
+// the parameter end_connections, which ocf:heartbeat:IPaddr2 does not have.
+const heartbeatCommands = `/^pcs cluster cib /,$ {
+	/ stonith /d; / fence-/d; s/ocf:holdfast:/ocf:heartbeat:/; s/ end_connections=true//; p
+}`
 
 // SetAgents replaces the resource agents of a running cluster. It deletes the resources, which
 // stops the MariaDB servers on all nodes, and creates them again. The data and the configuration of

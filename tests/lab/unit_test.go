@@ -9,6 +9,7 @@ import (
 	"net/http/httptest"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -38,7 +39,8 @@ func TestOverrideSettings(t *testing.T) {
 }
 
 // TestHeartbeatCommands checks which commands are selected from the output of holdfast-cluster for
-// a new cluster. They must configure the heartbeat agents, but not fencing.
+// a new cluster. They must configure the heartbeat agents, but not fencing. pcs rejects a parameter
+// that an agent does not have, so the test also checks the parameters.
 func TestHeartbeatCommands(t *testing.T) {
 	out, err := exec.CommandContext(t.Context(), "sed", "-n", heartbeatCommands, "../../packaging/pcs/testdata/example.golden").CombinedOutput()
 	if err != nil {
@@ -53,6 +55,14 @@ func TestHeartbeatCommands(t *testing.T) {
 			t.Errorf("the commands have %q %d times, want once", want, strings.Count(commands, want))
 		}
 	}
+	for agent, want := range map[string][]string{
+		"ocf:heartbeat:galera":  {"wsrep_cluster_address", "cluster_host_map"},
+		"ocf:heartbeat:IPaddr2": {"ip", "cidr_netmask"},
+	} {
+		if got := parameterNames(commands, agent); !slices.Equal(got, want) {
+			t.Errorf("%s gets the parameters %q, want %q", agent, got, want)
+		}
+	}
 	for _, bad := range []string{"holdfast", "********", "fence-", "host auth", "cluster setup"} {
 		if strings.Contains(commands, bad) {
 			t.Errorf("the commands have %q", bad)
@@ -61,6 +71,18 @@ func TestHeartbeatCommands(t *testing.T) {
 	if t.Failed() {
 		t.Log(commands)
 	}
+}
+
+// parameterNames returns the names of the parameters with which commands create the resource of an agent.
+func parameterNames(commands, agent string) []string {
+	_, arguments, _ := strings.Cut(commands, agent)
+	parameters, _, _ := strings.Cut(arguments, " op ")
+	var names []string
+	for parameter := range strings.FieldsSeq(parameters) {
+		name, _, _ := strings.Cut(parameter, "=")
+		names = append(names, name)
+	}
+	return names
 }
 
 // FuzzOverrideSettings checks that the result has the setting, and that a second call changes
