@@ -13,6 +13,7 @@ import (
 // deps are the systems that the agent uses. Tests replace them.
 type deps struct {
 	server   Server
+	watcher  Watcher
 	database Database
 	cluster  Cluster
 	files    Files
@@ -47,10 +48,6 @@ type Server interface {
 	// FrozenPID returns the process of the PID file if a signal or the cgroup freezer has stopped
 	// it, else 0. It only reads /proc.
 	FrozenPID() int
-	// AwaitEnd waits for the end of the server, but at most for limit. It returns true if the process of
-	// the PID file has ended, or if the server has deleted its socket, as it does when it begins to stop.
-	// It also returns true if the state of the server is unknown.
-	AwaitEnd(socket string, limit time.Duration) bool
 	// BlockedThreads returns the threads of the server that wait for a disk.
 	BlockedThreads() mariadb.BlockedThreads
 	// StrayPID returns the process of a server that uses our datadir outside of the unit; 0 if
@@ -205,4 +202,14 @@ type Clock interface {
 	// RepeatDuring calls do, and meanwhile calls poll at each interval. No call of poll runs when
 	// RepeatDuring returns.
 	RepeatDuring(every time.Duration, poll, do func())
+}
+
+// Watcher finds out whether the server has ended or is frozen. Its calls need little CPU time.
+type Watcher interface {
+	// AwaitEnd waits for the end of the server, but at most for limit. It returns true if the server has
+	// ended or begins to stop, or if its state is unknown.
+	AwaitEnd(limit time.Duration) bool
+	// IsFrozen reports whether a signal or the cgroup freezer has stopped the server.
+	IsFrozen() bool
+	Close() error
 }

@@ -257,8 +257,14 @@ func (f *fakeServer) FrozenPID() int {
 	return 0
 }
 
+// IsFrozen implements Watcher.
+func (f *fakeServer) IsFrozen() bool { return f.n.frozen }
+
+// Close implements Watcher.
+func (f *fakeServer) Close() error { return nil }
+
 // AwaitEnd returns true if the server has ended or is stopping. Otherwise the time limit passes, and it returns false.
-func (f *fakeServer) AwaitEnd(_ string, limit time.Duration) bool {
+func (f *fakeServer) AwaitEnd(limit time.Duration) bool {
 	if !f.n.running || f.n.stopping {
 		return true
 	}

@@ -249,7 +249,8 @@ func (s *simulation) runAction(node, action string, env ...string) (ocf.Code, st
 	var stderr bytes.Buffer
 	a := agentDefinition(&agent{newDeps: func(set settings) deps {
 		return deps{server: &fakeServer{s, n}, database: &fakeDatabase{s, n, set.socket}, cluster: &fakeCluster{s, n},
-			files: &fakeFiles{s, n, set.redoLogDir}, host: &fakeHost{n}, clock: &fakeClock{s, n}, journal: fakeJournal{n}}
+			files: &fakeFiles{s, n, set.redoLogDir}, host: &fakeHost{n}, clock: &fakeClock{s, n}, journal: fakeJournal{n},
+			watcher: &fakeServer{s, n}}
 	}})
 	if action == "demote" {
 		n.demoted++

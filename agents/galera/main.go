@@ -2,6 +2,7 @@ package main
 
 import (
 	"os"
+	"runtime"
 
 	"holdfast/agents/galera/mariadb"
 	"holdfast/agents/internal/crm"
@@ -10,6 +11,9 @@ import (
 )
 
 func main() {
+	// The agent mostly waits. With more processors, Go's scheduler would use more CPU time than the
+	// agent: it looks for work for them each time the agent wakes up.
+	runtime.GOMAXPROCS(1)
 	a := &agent{newDeps: newDeps}
 	definition := agentDefinition(a)
 	longpoll.Extend(definition, "/run/holdfast", longpoll.Resource{
@@ -26,6 +30,7 @@ func newDeps(s settings) deps {
 			Socket: s.socket, PIDFile: s.pid, StatusFile: s.statusFile, ServerUser: s.user,
 			User: s.checkUser, Password: s.checkPassword, EmptyPassword: s.emptyPassword,
 		},
+		watcher: &mariadb.Watcher{PIDFile: s.pid, Socket: s.socket},
 		cluster: crm.New(),
 		files:   &mariadb.Files{Datadir: s.datadir, RedoLogDir: s.redoLogDir},
 		host:    mariadb.Host{},

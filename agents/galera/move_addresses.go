@@ -48,7 +48,7 @@ func (c *call) awaitMove(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if server, _ := c.instanceOn(s, c.node); !server.Promoted || !server.Managed || c.server.AwaitEnd(c.socket, 0) {
+	if server, _ := c.instanceOn(s, c.node); !server.Promoted || !server.Managed || c.watcher.AwaitEnd(0) {
 		return nil
 	}
 	c.loadState() // a monitor may have changed it meanwhile

@@ -39,8 +39,8 @@ var _ longpoll.Events = serverEvents{}
 // has ended. Until Close, the status of this node is repaired if Pacemaker damages it.
 func (a *agent) watchServer(ctx context.Context, req *ocf.Request) (longpoll.Events, error) {
 	c := a.newCall(req)
-	if c.server.AwaitEnd(c.socket, 0) {
-		return nil, errServerEnded
+	if c.watcher.AwaitEnd(0) {
+		return nil, errors.Join(errServerEnded, c.watcher.Close())
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	if c.node != "" { // Pacemaker has passed the name
@@ -55,7 +55,7 @@ func (a *agent) watchServer(ctx context.Context, req *ocf.Request) (longpoll.Eve
 // or begins to stop.
 func (e serverEvents) Wait(ctx context.Context) error {
 	for begin := e.clock.Now(); e.clock.Now().Sub(begin) < checkInterval && ctx.Err() == nil; {
-		if e.server.AwaitEnd(e.socket, stateInterval) {
+		if e.watcher.AwaitEnd(stateInterval) {
 			e.awaitUnitEnd(ctx)
 			return errServerEnded
 		}
@@ -69,7 +69,7 @@ func (e serverEvents) Wait(ctx context.Context) error {
 // mayHang reports whether a signal or the cgroup freezer has frozen the server, or whether its disk may
 // have stalled: the server has just stopped writing, and a thread waits for a disk.
 func (e serverEvents) mayHang(ctx context.Context) bool {
-	return e.server.FrozenPID() != 0 ||
+	return e.watcher.IsFrozen() ||
 		e.timeSinceLastWrite(ctx) >= writePause && len(e.server.BlockedThreads()) > 0
 }
 
@@ -87,5 +87,5 @@ func (e serverEvents) awaitUnitEnd(ctx context.Context) {
 // Close implements [longpoll.Events].
 func (e serverEvents) Close() error {
 	e.cancel()
-	return nil
+	return e.watcher.Close()
 }

@@ -13,7 +13,8 @@ import (
 func (n *fakeNode) watch(t *testing.T) (serverEvents, error) {
 	t.Helper()
 	a := &agent{newDeps: func(set settings) deps {
-		return deps{server: &fakeServer{n.s, n}, files: &fakeFiles{n.s, n, set.redoLogDir}, clock: &fakeClock{n.s, n}}
+		server := &fakeServer{n.s, n}
+		return deps{server: server, watcher: server, files: &fakeFiles{n.s, n, set.redoLogDir}, clock: &fakeClock{n.s, n}}
 	}}
 	req := &ocf.Request{Action: "monitor", Instance: "galera", Meta: ocf.NewMeta(func(string) string { return "" }), Log: &ocf.Log{}}
 	req.Params, _ = ocf.ParseValues(parameters(), func(string) string { return "" })

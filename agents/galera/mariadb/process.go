@@ -44,20 +44,26 @@ func otherThreads(dir string) []string {
 	return slices.DeleteFunc(threads, func(t string) bool { return filepath.Base(t) == filepath.Base(dir) })
 }
 
-// isFrozen reports whether a signal or the cgroup freezer has stopped the process. A debugger does
-// not count: it stops a server only for a moment, to read a backtrace.
-func isFrozen(pid int) bool { return processState(pid) == 'T' || isInFrozenCgroup(pid) }
+// isFrozen reports whether a signal or the cgroup freezer has stopped the process; false if this is
+// unknown.
+func isFrozen(pid int) bool {
+	stat, _ := os.ReadFile(statFile(pid))
+	cgroupEvents, _ := os.ReadFile(findCgroupEvents(pid))
+	return showsFrozen(stat, cgroupEvents)
+}
 
-// isInFrozenCgroup reports whether the cgroup of the process is frozen; false if this is unknown.
-// cgroup.events has the state (cgroups(7), and cgroup-v2.rst of the kernel). systemd mounts the
-// hierarchy alone, or beside version 1.
-func isInFrozenCgroup(pid int) bool {
-	if pid <= 0 {
-		return false
-	}
+// showsFrozen reports whether /proc/PID/stat or cgroup.events (cgroup-v2.rst of the kernel) shows a
+// frozen process. A debugger does not count: it stops a server only for a moment, to read a backtrace.
+func showsFrozen(stat, cgroupEvents []byte) bool {
+	return parseState(stat) == 'T' || bytes.Contains(cgroupEvents, []byte("frozen 1"))
+}
+
+// findCgroupEvents returns the path of the file cgroup.events for the cgroup of the process; "" if there
+// is none. systemd mounts the hierarchy alone, or beside version 1 (cgroups(7)).
+func findCgroupEvents(pid int) string {
 	groups, err := os.ReadFile("/proc/" + strconv.Itoa(pid) + "/cgroup")
 	if err != nil {
-		return false
+		return ""
 	}
 	for line := range strings.Lines(string(groups)) {
 		group, ok := strings.CutPrefix(strings.TrimSuffix(line, "\n"), "0::")
@@ -65,25 +71,25 @@ func isInFrozenCgroup(pid int) bool {
 			continue
 		}
 		for _, mount := range []string{"/sys/fs/cgroup", "/sys/fs/cgroup/unified"} {
-			events, err := os.ReadFile(filepath.Join(mount, group, "cgroup.events"))
-			if err == nil {
-				return bytes.Contains(events, []byte("frozen 1"))
+			if path := filepath.Join(mount, group, "cgroup.events"); exists(path) {
+				return path
 			}
 		}
 	}
-	return false
+	return ""
 }
 
-// processState returns the state letter in /proc/PID/stat (proc(5)); 0 if the process does not
-// exist.
+// statFile returns the path of the file with the state of a process (proc(5)).
+func statFile(pid int) string { return "/proc/" + strconv.Itoa(pid) + "/stat" }
+
+// processState returns the state letter of a process; 0 if the process does not exist.
 func processState(pid int) byte {
-	if pid <= 0 {
-		return 0
-	}
-	stat, err := os.ReadFile("/proc/" + strconv.Itoa(pid) + "/stat")
-	if err != nil {
-		return 0
-	}
+	stat, _ := os.ReadFile(statFile(pid))
+	return parseState(stat)
+}
+
+// parseState returns the state letter in /proc/PID/stat; 0 if there is none.
+func parseState(stat []byte) byte {
 	fields := proc.StatFields(stat)
 	if len(fields) == 0 {
 		return 0

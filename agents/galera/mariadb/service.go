@@ -262,7 +262,7 @@ func isUnitUnloaded(err error) bool {
 // FrozenPID returns the server's process ID if a signal or the cgroup freezer has stopped the
 // server, else 0.
 func (s *Service) FrozenPID() int {
-	if pid, ok := s.readPIDFile(); ok && isServerAlive(pid) && isFrozen(pid) {
+	if pid, ok := readPID(s.PIDFile); ok && isServerAlive(pid) && isFrozen(pid) {
 		return pid
 	}
 	return 0
@@ -270,17 +270,16 @@ func (s *Service) FrozenPID() int {
 
 // BlockedThreads returns the server's threads that wait for a disk; none if no server runs.
 func (s *Service) BlockedThreads() BlockedThreads {
-	pid, ok := s.readPIDFile()
+	pid, ok := readPID(s.PIDFile)
 	if !ok {
 		return nil
 	}
 	return readBlockedThreads("/proc/" + strconv.Itoa(pid) + "/task")
 }
 
-// readPIDFile returns the process ID in the PID file; false if there is none. The process may have
-// ended.
-func (s *Service) readPIDFile() (int, bool) {
-	text, err := os.ReadFile(s.PIDFile)
+// readPID returns the process ID in a PID file; false if there is none. The process may have ended.
+func readPID(file string) (int, bool) {
+	text, err := os.ReadFile(file)
 	if err != nil {
 		return 0, false
 	}
