@@ -31,6 +31,8 @@ func TestExitCodes(t *testing.T) {
 			reason: `binary="/no/mariadbd"`},
 		"client": {env: "OCF_RESKEY_client_binary=/no/mysql", prepare: without("/no/mysql"), start: 0, monitor: 7, stop: 0, validate: 5,
 			reason: `client_binary="/no/mysql"`},
+		"another config": {env: "OCF_RESKEY_config=/no/my.cnf", prepare: without("/no/my.cnf"), start: 0, monitor: 7, stop: 0, validate: 5,
+			reason: `config="/no/my.cnf"`},
 		"config":  {prepare: without("/etc/mysql/my.cnf"), start: 0, monitor: 7, stop: 0, validate: 5, reason: `config="/etc/mysql/my.cnf"`},
 		"datadir": {prepare: without("/var/lib/mysql"), start: 0, monitor: 7, stop: 0, validate: 5, reason: `datadir="/var/lib/mysql"`},
 		"user":    {prepare: without("user mysql"), start: 0, monitor: 7, stop: 0, validate: 5, reason: `user="mysql"`},

@@ -39,6 +39,9 @@ func (f *fakeServer) Config(_ context.Context, options mariadb.Options) (mariadb
 	if f.n.configError != "" {
 		return mariadb.Config{}, errors.New(f.n.configError)
 	}
+	if f.n.missing[options.Binary] || f.n.missing[options.Config] {
+		return mariadb.Config{}, errors.New("the server cannot read its configuration: no such file or directory")
+	}
 	f.n.cachedSocket = f.n.socket
 	config, _ := f.CachedConfig()
 	config.LogError = options.Log

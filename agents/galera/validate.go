@@ -70,6 +70,9 @@ func (c *call) validateInstallation(ctx context.Context) error {
 	if err := state.CheckStartable(); err != nil {
 		return missingSoftwareError(err)
 	}
+	if err := c.checkPrograms(); err != nil {
+		return err
+	}
 	config, err := c.readConfiguration(ctx)
 	if err != nil {
 		return err
@@ -77,7 +80,7 @@ func (c *call) validateInstallation(ctx context.Context) error {
 	if problem := checkConfiguration(config); problem != "" {
 		return errors.New(problem)
 	}
-	if err := c.checkFiles(); err != nil {
+	if err := c.checkDatadirAndAccounts(); err != nil {
 		return err
 	}
 	if state.Enabled {
@@ -95,9 +98,9 @@ func missingSoftwareError(err error) error {
 	return err
 }
 
-// checkFiles returns an error if a program, file, directory or account of the parameters does not
-// exist.
-func (c *call) checkFiles() error {
+// checkPrograms returns an error if a program or the option file of the parameters does not exist. Call
+// it before readConfiguration, which runs the program with this file.
+func (c *call) checkPrograms() error {
 	switch {
 	case !c.host.Executable(c.binary):
 		return ocf.Errorf(ocf.ErrInstalled, "binary=%q is not an executable file; install mariadb-server or set binary", c.binary)
@@ -105,6 +108,14 @@ func (c *call) checkFiles() error {
 		return ocf.Errorf(ocf.ErrInstalled, "client_binary=%q is not an executable file; install mariadb-client or unset it", c.client)
 	case !c.host.RegularFile(c.config):
 		return ocf.Errorf(ocf.ErrInstalled, "config=%q is not a file; create it or set config", c.config)
+	}
+	return nil
+}
+
+// checkDatadirAndAccounts returns an error if datadir, or the user or the group of the server does not exist.
+// Call it after readConfiguration, which finds their names.
+func (c *call) checkDatadirAndAccounts() error {
+	switch {
 	case !c.host.Directory(c.datadir):
 		return ocf.Errorf(ocf.ErrInstalled, "datadir=%q is not a directory; create it or set datadir", c.datadir)
 	case !c.host.User(c.user):
