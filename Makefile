@@ -129,6 +129,7 @@ routine-test: deb ## test the tasks of administrators; hours, not in make test; 
 .PHONY: test-all
 test-all: ## run make test and the tests that take hours
 	@$(MAKE) --no-print-directory test
+	$(MAKE) --no-print-directory conformance
 	$(MAKE) --no-print-directory cluster-test-longer
 	$(MAKE) --no-print-directory random-faults
 	$(MAKE) --no-print-directory clients-test
