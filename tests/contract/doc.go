@@ -5,9 +5,10 @@
 //
 //	contract [--provider holdfast|heartbeat] [--logs DIR]
 //
-// With --provider heartbeat, it checks Debian's original agents instead. It prints every difference
-// with its reason, and then the count of Debian's ocft cases. The exit status is 0 if every case
-// passes or is a known difference (differences.go), 1 if not, and 2 for wrong usage.
+// With --provider heartbeat, it checks Debian's original agents instead; the original galera agent
+// fails the cases that expect our exit statuses. It prints every difference with its reason, and then
+// the count of Debian's ocft cases. The exit status is 0 if every case passes or is a known difference
+// (differences.go), 1 if not, and 2 for wrong usage.
 //
 // The test of this package checks the agents' meta-data with the validators of resource-agents and
 // pcs. It needs no lab.
