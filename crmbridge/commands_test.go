@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"holdfast/cli"
@@ -242,8 +243,12 @@ func TestInterruptionFromBeforeThePeriod(t *testing.T) {
 
 // TestSuggestedIncidents: the shell suggests the incidents in the journals that are already on the command line.
 func TestSuggestedIncidents(t *testing.T) {
-	_, out, _ := run(t, journaltest.End(), "__complete", "show", "--journal", clusterJournal(t), "--utc", "")
-	if !strings.Contains(out, "\n2snmgjnv3o\tnode lost on db1") {
-		t.Errorf("got %q", out)
-	}
+	file := clusterJournal(t)
+	// The clock of synctest stands still during the reading, so a slow machine cannot exceed the time limit.
+	synctest.Test(t, func(t *testing.T) {
+		_, out, _ := run(t, journaltest.End(), "__complete", "show", "--journal", file, "--utc", "")
+		if !strings.Contains(out, "\n2snmgjnv3o\tnode lost on db1") {
+			t.Errorf("got %q", out)
+		}
+	})
 }

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"holdfast/agents/backup/catalog"
@@ -85,7 +86,10 @@ func TestSuggestions(t *testing.T) {
 		"restore": "cluster\nnode\ntable\nfiles\n:4\n",
 	} {
 		var out strings.Builder
-		cli.Run(t.Context(), newCommand(), append(strings.Fields("__complete "+args), ""), &out, io.Discard)
+		// The clock of synctest stands still while restic runs, so a slow machine cannot exceed the time limit.
+		synctest.Test(t, func(t *testing.T) {
+			cli.Run(t.Context(), newCommand(), append(strings.Fields("__complete "+args), ""), &out, io.Discard)
+		})
 		if out.String() != want {
 			t.Errorf("%s: got %q, want %q", args, out.String(), want)
 		}
