@@ -167,7 +167,8 @@ func (f *fixture) checkSLA(t *testing.T, journals []string, p period.Period, rep
 	if err := json.Unmarshal(out, &sla); err != nil {
 		t.Fatal(err)
 	}
-	if recorded := report.Recorded.Duration(); (sla.Down - recorded).Abs() > time.Millisecond {
+	// crmbridge sla also counts the interruptions that are too short for chaos watch.
+	if recorded := (report.Recorded + report.TooShort).Duration(); (sla.Down - recorded).Abs() > time.Millisecond {
 		t.Errorf("crmbridge sla reports %v without service, but the records have %v", sla.Down, recorded)
 	}
 }
