@@ -81,7 +81,7 @@ END`)
 		{"watch, an impossible objective", []string{"watch", "--address", working, "--objective", "101%"}, cli.ExitUsage, "--objective"},
 		{"watch, an empty window", []string{"watch", "--address", working, "--objective", "99%", "--window", "0d"}, cli.ExitUsage, "--window"},
 		{"watch, a window without an objective", []string{"watch", "--address", working, "--window", "7d"}, cli.ExitUsage, "needs --objective"},
-		{"the ledger on a full disk", []string{"run", "--no-verify", "--address", working, "--before", "300ms", "--ledger", "/dev/full", "--", "touch", file + ".injected"}, exitNoStart, "no space left"},
+		{"the ledger on a full disk", []string{"run", "--no-verify", "--address", working, "--timeout", "10s", "--before", "300ms", "--ledger", "/dev/full", "--", "touch", file + ".injected"}, exitNoStart, "no space left"},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			undo := filepath.Join(t.TempDir(), "undo.json")
@@ -130,7 +130,7 @@ func TestLogOnFullDisk(t *testing.T) {
 	defer full.Close()
 	working, injected := fakeServer{}.serve(t), filepath.Join(t.TempDir(), "injected")
 	var stderr bytes.Buffer
-	status := command([]string{"run", "--no-verify", "--address", working, "--before", "300ms", "--", "touch", injected}, withPassword, full, &stderr, nil)
+	status := command([]string{"run", "--no-verify", "--address", working, "--timeout", "10s", "--before", "300ms", "--", "touch", injected}, withPassword, full, &stderr, nil)
 	if status != exitNoStart || !strings.Contains(stderr.String(), "no space left") || strings.Count(stderr.String(), "\n") != 1 {
 		t.Errorf("status %d: %s", status, stderr.String())
 	}
@@ -152,7 +152,7 @@ func TestWatchOutput(t *testing.T) {
 			t.Parallel()
 			dir := t.TempDir()
 			var stdout, stderr bytes.Buffer
-			args := []string{"watch", "--address", fakeServer{}.serve(t), "--duration", "500ms", "--output", output, "--out", dir}
+			args := []string{"watch", "--address", fakeServer{}.serve(t), "--timeout", "10s", "--duration", "500ms", "--output", output, "--out", dir}
 			if status := command(args, withPassword, &stdout, &stderr, nil); status != cli.ExitOK {
 				t.Errorf("status %d: %s", status, stderr.String())
 			}
