@@ -44,7 +44,7 @@ func (s *Server) insert(ctx context.Context, conn driver.Conn, run string, id ui
 // errNoQueries is returned if the program was built with a driver that lacks an optional interface.
 var errNoQueries = errors.New("this build of chaos cannot query a server with a timeout; reinstall the package holdfast-chaos")
 
-// queryValue runs a statement and returns the only value of its result. Any other number of rows is an
+// queryValue runs a statement and returns the value in the last row of its result. An empty result is an
 // error.
 func queryValue(ctx context.Context, conn driver.Conn, statement string, args ...driver.Value) (string, error) {
 	queryer, ok := conn.(driver.QueryerContext)
@@ -59,20 +59,21 @@ func queryValue(ctx context.Context, conn driver.Conn, statement string, args ..
 	if err != nil {
 		return "", err
 	}
-	node, err := singleValue(rows)
+	node, err := lastValue(rows)
 	return node, errors.Join(err, rows.Close())
 }
 
-// singleValue reads a result with one row and one column. It must read up to the end: the server sends the row before
-// the commit, and if the commit fails, it sends an error instead of the end-of-result packet.
-func singleValue(rows driver.Rows) (string, error) {
+// lastValue reads a result with one column. It must read up to the end: the server sends the row before the commit,
+// and if the commit fails, it sends an error instead of the end-of-result packet. If the server repeats the
+// statement after a conflict (wsrep_retry_autocommit), it sends the row again.
+func lastValue(rows driver.Rows) (string, error) {
 	row := make([]driver.Value, 1)
 	value := ""
 	for count := 0; ; count++ {
 		err := rows.Next(row)
 		if errors.Is(err, io.EOF) {
-			if count != 1 {
-				return "", fmt.Errorf("the statement returned %d rows instead of 1", count)
+			if count == 0 {
+				return "", errors.New("the statement returned no row")
 			}
 			return value, nil
 		}
