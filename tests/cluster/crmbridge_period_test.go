@@ -15,7 +15,6 @@ import (
 	"testing"
 	"time"
 
-	"holdfast/tests/crosscheck/campaign"
 	"holdfast/tests/crosscheck/period"
 	"holdfast/tests/lab"
 )
@@ -167,8 +166,8 @@ func (f *fixture) checkSLA(t *testing.T, journals []string, p period.Period, rep
 	if err := json.Unmarshal(out, &sla); err != nil {
 		t.Fatal(err)
 	}
-	// crmbridge sla also counts the interruptions that are too short for chaos watch.
-	if recorded := (report.Recorded + report.TooShort).Duration(); (sla.Down - recorded).Abs() > time.Millisecond {
+	// crmbridge sla also counts short interruptions.
+	if recorded := (report.Recorded + report.Short.Recorded).Duration(); (sla.Down - recorded).Abs() > time.Millisecond {
 		t.Errorf("crmbridge sla reports %v without service, but the records have %v", sla.Down, recorded)
 	}
 }
@@ -179,7 +178,7 @@ func (c chaosDir) startChaosWatch(t *testing.T, f *fixture) (stop func() []byte)
 	t.Helper()
 	const output, log, access = "watch.json", "watch.log", " --address " + lab.FloatingIP + " --password-file password"
 	watch := c.command(t.Context(), f, fmt.Sprintf("exec >%s 2>%s; chaos init%s >&2; exec chaos watch%[3]s --interval 10ms --threshold %v --output json",
-		output, log, access, campaign.MinInterruption))
+		output, log, access, period.Threshold))
 	if err := watch.Start(); err != nil {
 		t.Fatal(err)
 	}

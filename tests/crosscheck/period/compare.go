@@ -11,6 +11,9 @@ import (
 )
 
 const (
+	// Threshold is the option --threshold for chaos watch. It is well below campaign.MinInterruption, so
+	// that an interruption of about that length is measured, and does not count only as recorded.
+	Threshold = 100 * time.Millisecond
 	// maxTimeError is the largest difference between the two sources for the same time.
 	maxTimeError = 50 * time.Millisecond
 	// maxSumDifference is the smallest difference between the sums of all interruptions that is a
@@ -23,10 +26,16 @@ type Report struct {
 	Agree         bool                `json:"agree"`
 	Measured      result.Milliseconds `json:"measured_ms"` // sum of all interruptions
 	Recorded      result.Milliseconds `json:"recorded_ms"`
-	TooShort      result.Milliseconds `json:"too_short_ms"` // recorded, but too short for chaos watch; not in Recorded
-	Difference    float64             `json:"difference"`   // of the sums, as a share of Measured
+	Short         Sums                `json:"short"`      // of short interruptions, which are not in Measured and Recorded
+	Difference    float64             `json:"difference"` // of the sums, as a share of Measured
 	Interruptions []Interruption      `json:"interruptions"`
 	Disagreements []string            `json:"disagreements"`
+}
+
+// Sums is the total length of interruptions according to each source.
+type Sums struct {
+	Measured result.Milliseconds `json:"measured_ms"`
+	Recorded result.Milliseconds `json:"recorded_ms"`
 }
 
 // Interruption is a time without service according to at least one source. Overlapping
@@ -42,8 +51,8 @@ type Interruption struct {
 // Compare compares the interruptions that chaos watch measured with those that crmbridge recorded.
 // They disagree if one source has an interruption, or a part of one, of more than
 // campaign.MinInterruption that the other source does not have. They also disagree if the sums of
-// all interruptions differ by a share of maxSumDifference or more. chaos watch ignores interruptions
-// below campaign.MinInterruption, so the sum of the recorded ones leaves out those that it did not measure.
+// all interruptions differ by a share of maxSumDifference or more. These sums leave out the interruptions
+// that are below campaign.MinInterruption in both sources, because a slow commit can take as long.
 func Compare(p Period) Report {
 	measured, recorded := p.measuredSpans(), p.recordedSpans()
 	r := Report{Interruptions: []Interruption{}, Disagreements: []string{}}
@@ -53,8 +62,9 @@ func Compare(p Period) Report {
 			Measured: result.Of(s.sumOverlapping(measured)), Recorded: result.Of(s.sumOverlapping(recorded)),
 		}
 		r.Interruptions = append(r.Interruptions, i)
-		if i.Measured == 0 && i.Recorded.Duration() < campaign.MinInterruption {
-			r.TooShort += i.Recorded
+		if max(i.Measured, i.Recorded).Duration() < campaign.MinInterruption {
+			r.Short.Measured += i.Measured
+			r.Short.Recorded += i.Recorded
 			continue
 		}
 		r.Measured += i.Measured

@@ -57,6 +57,8 @@ func TestCompare(t *testing.T) {
 		{"the service is down at the end", newPeriod(50, 60).withRecord("a", 50, 0), 1, nil},
 		{"a recorded interruption within the measurement error", newPeriod(2, 22).withRecord("a", 2, 22).withRecord("b", 40, 40.3), 2, nil},
 		{"recorded interruptions that are too short for chaos watch", newPeriod(2, 4).withRecord("a", 2, 4, 10, 10.2, 20, 20.2), 3, nil},
+		{"a short interruption that is not recorded", newPeriod(2, 4, 10, 10.2).withRecord("a", 2, 4), 2, nil},
+		{"an interruption that is short in only one source", newPeriod(2, 4, 10, 10.24).withRecord("a", 2, 4, 10, 10.26), 2, nil},
 		{"no record", newPeriod(2, 22, 40, 40.3).withRecord("a", 2, 22), 2,
 			[]string{"standby: no record has the measured interruption of 300 ms from 12:00:40.000"}},
 		{"a record without its second interruption", newPeriod(2, 4, 6, 8).withRecord("a", 2, 4), 2,
@@ -86,7 +88,7 @@ func TestWrite(t *testing.T) {
 	}
 	const want = `Sum of all interruptions: 3.010 s measured by chaos watch, 2.000 s recorded by crmbridge, difference -33.55 %.
 
-The recorded sum leaves out 0.200 s: interruptions below 250 ms, which chaos watch ignores.
+The sums leave out the interruptions below 250 ms: 0.000 s measured, 0.200 s recorded.
 
 BEGIN (UTC)   MEASURED (MS)  RECORDED (MS)  DIFFERENCE (MS)  FAULT      RECORDS
 12:00:02.000  2010           2000           -10              power-cut  a node-lost

@@ -15,9 +15,9 @@ func (r Report) Write(out io.Writer, worst int) error {
 	text := &strings.Builder{}
 	fmt.Fprintf(text, "Sum of all interruptions: %.3f s measured by chaos watch, %.3f s recorded by crmbridge, difference %+.2f %%.\n\n",
 		r.Measured.Duration().Seconds(), r.Recorded.Duration().Seconds(), 100*r.Difference)
-	if r.TooShort > 0 {
-		fmt.Fprintf(text, "The recorded sum leaves out %.3f s: interruptions below %d ms, which chaos watch ignores.\n\n",
-			r.TooShort.Duration().Seconds(), campaign.MinInterruption.Milliseconds())
+	if r.Short != (Sums{}) {
+		fmt.Fprintf(text, "The sums leave out the interruptions below %d ms: %.3f s measured, %.3f s recorded.\n\n",
+			campaign.MinInterruption.Milliseconds(), r.Short.Measured.Duration().Seconds(), r.Short.Recorded.Duration().Seconds())
 	}
 	w := tabwriter.NewWriter(text, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(w, "BEGIN (UTC)\tMEASURED (MS)\tRECORDED (MS)\tDIFFERENCE (MS)\tFAULT\tRECORDS")
