@@ -121,7 +121,8 @@ func isDown(end Event, at time.Time) bool { return end.Kind == "" || !end.At.Wal
 // incidentOf returns the incident that e, an event of another source than the CIB, belongs to; nil
 // if there is none. If e is a failure, f describes it; otherwise f is the zero value.
 //
-//   - The failure of a resource belongs to the incident in which Pacemaker detected it.
+//   - The failure of a resource belongs to the incident in which Pacemaker detected it. During an
+//     operation, the agent can also handle a failure itself; then it is like any other event.
 //   - Any other event belongs to the last incident that began before it, if that incident had not
 //     ended yet.
 //   - An event can also be an early sign of a failure that the CIB reports later (hasSign). Then it
@@ -129,7 +130,10 @@ func isDown(end Event, at time.Time) bool { return end.Kind == "" || !end.At.Wal
 //     nearer.
 func (g *grouper) incidentOf(e Event, f failure) *group {
 	if f.resource != "" {
-		return g.detectingIncident(e, f)
+		owner := g.detectingIncident(e, f)
+		if owner != nil || !f.state.pending[instance{f.resource, e.Node}] {
+			return owner
+		}
 	}
 	var before, next *group
 	var untilFailure time.Duration
@@ -208,8 +212,9 @@ func (c eventCause) isAbout(node, resource string) bool {
 func (c eventCause) hasSign(e, end Event) bool {
 	limit, late := clockSlack, c.event.At.Wall.Sub(e.At.Wall)
 	switch e.Kind {
-	case TransitionBegun:
-		return c.kind == ClusterDecision && c.event.Op.Transition == e.Transition.Number
+	case TransitionBegun: // each DC numbers its transitions from 0, so the number alone is not enough
+		isSame := c.event.Op.Transition == e.Transition.Number && late >= 0 && late <= maxReaction
+		return c.kind == ClusterDecision && isSame
 	case ProbeBad:
 		limit = maxReaction
 	case PeerSuspected, ViewChanged:

@@ -70,7 +70,7 @@ const (
 	ViewChanged Kind = "view-changed"
 	// The server on Node has received nothing from a Galera peer for Silence.
 	PeerSuspected Kind = "peer-suspected"
-	// The server on Node connected to a Galera peer, which then joins its component.
+	// The server on Node connected to a Galera peer, which asks to join its component after Delay.
 	PeerConnected Kind = "peer-connected"
 	// The resource agent reports that the server on Node has not answered clients since At.
 	ServerHangs Kind = "server-hangs"
@@ -181,6 +181,8 @@ type Event struct {
 	Until      time.Time    `json:"until,omitzero"` // of a Gap
 	// Silence is how long nothing was received; 0 if unknown.
 	Silence time.Duration `json:"silence,omitempty"`
+	// Delay is how long after the event its effect begins, on average; 0 if unknown.
+	Delay time.Duration `json:"delay,omitempty"`
 }
 
 // Operation is an operation of Pacemaker on a resource, on Event.Node. Event.At is the time at

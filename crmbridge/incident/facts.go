@@ -138,7 +138,7 @@ func newFact(e Event) Fact {
 // completeFromSource adds to a fact what an event of another source than the CIB shows: the subject,
 // and whether it is true from then on. If the event shows nothing about the service, the subject
 // stays "". If the event reports that a node or server is silent, the time is set back to the start
-// of the silence.
+// of the silence. If its effect is delayed, the time is that of the effect.
 func (c *cluster) completeFromSource(f *Fact, e Event) {
 	switch e.Kind {
 	case AddressAdded, AddressRemoved:
@@ -168,7 +168,8 @@ func (c *cluster) completeFromSource(f *Fact, e Event) {
 		f.Subject, f.At, f.Basis = SubjectPeers, f.At.Add(-e.Silence), Estimated
 		f.How = fmt.Sprintf("the server on %s received no more messages from a Galera peer", e.Node)
 	case PeerConnected:
-		f.Subject = SubjectMembers
+		f.Subject, f.At, f.Basis = SubjectMembers, f.At.Add(e.Delay), Estimated
+		f.How = fmt.Sprintf("a Galera peer asked the server on %s to admit it", e.Node)
 	case ProbeBad, ProbeGood:
 		f.Subject, f.Node, f.Yes = SubjectClient, "", e.Kind == ProbeGood
 	default:

@@ -162,8 +162,9 @@ func (g *grouper) startsIncident(cause eventCause) bool {
 	case cause.kind == ClusterDecision:
 		return !g.current.open && since > maxReaction
 	case !g.current.open:
-		flaps := cause.kind.Failure() && cause.event.Node == g.current.root.Node && since <= clockSlack
-		return !flaps
+		flaps := cause.kind.Failure() && cause.event.Node == g.current.root.Node
+		isSameLoss := cause.kind == NodeLost && g.current.kind == NodeLost // the CIB reports one node after another
+		return !flaps && !isSameLoss || since > clockSlack
 	}
 	// The incident waits for this node, or for this server, which its agent has reported as unfit.
 	isAwaited := g.state.isWaitingFor(cause.event.Node) || g.state.unfit[instance{cause.resource, cause.event.Node}]

@@ -222,12 +222,15 @@ func (s *serviceHistory) addWaits(r factLog) {
 }
 
 // isReportedByKernel reports whether the kernel of the node reported the same change of the
-// floating IP up to clockSlack earlier. Then f, from the CIB, is a second report of that change.
-// addresses has the facts of all sources.
+// floating IP as f, a fact of the CIB, within clockSlack. The kernel can be later, because a stop
+// needs time to remove the address. But a failed monitor or the loss of the node is no report of a
+// later removal. addresses has the facts of all sources.
 func isReportedByKernel(f Fact, addresses timeline) bool {
+	isFailure := f.Late || f.Abrupt
 	return slices.ContainsFunc(addresses.ofNode(f.Node), func(k Fact) bool {
 		late := f.At.Sub(k.At)
-		return k.Source == FromKernel && k.Yes == f.Yes && late >= 0 && late <= clockSlack
+		isSame := k.Source == FromKernel && k.Yes == f.Yes && late.Abs() <= clockSlack
+		return isSame && (late >= 0 || !isFailure)
 	})
 }
 

@@ -93,7 +93,12 @@ var verbs = map[string]func(e *Event, words []string){
 		setFields(PeerSuspected, FromJournal)(e, w)
 		e.Silence = milliseconds(w[1])
 	},
-	"connected": setFields(PeerConnected, FromJournal),
+	"connected": func(e *Event, w []string) { // NODE [MILLISECONDS]
+		setFields(PeerConnected, FromJournal)(e, w)
+		if len(w) > 1 {
+			e.Delay = milliseconds(w[1])
+		}
+	},
 	"disconnecting": func(e *Event, w []string) {
 		setFields(DatabaseChanged, FromJournal)(e, w)
 		e.Change = Change{Before: "synced", Value: disconnecting}

@@ -79,9 +79,12 @@ func logPatterns() []logPattern {
 				v.Applied, t.view.Applied = true, true
 				return incident.Event{Kind: incident.ViewChanged, Node: t.node, View: v}
 			}},
-		{"mariadbd", gcsConfig, regexp.MustCompile(`evs\.inactive_check_period = PT([0-9.]+)S;.* evs\.suspect_timeout = PT([0-9.]+)S;`),
+		{"mariadbd", gcsConfig, regexp.MustCompile(gcsConfig + `(.*)`),
 			func(t *translator, found []string) incident.Event {
-				t.peerSilence = peerSilence(found[2], found[1])
+				// A periodic action is on average half of its period away.
+				period := func(name string) time.Duration { return galeraPeriod(found[1], name) }
+				t.peerSilence = period("evs.suspect_timeout") + period("evs.inactive_check_period")/2
+				t.joinDelay = period("evs.join_retrans_period") / 2
 				return incident.Event{}
 			}},
 		// Only a server in state OPERATIONAL is the first to suspect a peer. A suspicion in another
@@ -90,10 +93,10 @@ func logPatterns() []logPattern {
 			func(t *translator, _ []string) incident.Event {
 				return incident.Event{Kind: incident.PeerSuspected, Node: t.node, Silence: t.peerSilence}
 			}},
-		// From here on, the servers agree on the new members, and certify no writes.
+		// From the next join message of the peer on, the servers agree on the new members, and certify no writes.
 		{"mariadbd", ") connection established to ", regexp.MustCompile(`WSREP: \(\S+, '\S+'\) connection established to \S+`),
 			func(t *translator, _ []string) incident.Event {
-				return incident.Event{Kind: incident.PeerConnected, Node: t.node}
+				return incident.Event{Kind: incident.PeerConnected, Node: t.node, Delay: t.joinDelay}
 			}},
 		{"mariadbd", "WSREP: Server status change", regexp.MustCompile(`WSREP: Server status change (\w+) -> (\w)(\w+)`),
 			func(t *translator, found []string) incident.Event {
@@ -106,15 +109,13 @@ func logPatterns() []logPattern {
 // gcsConfig starts the log message with the Galera settings of a server, written when it starts.
 const gcsConfig = "WSREP: Passing config to GCS: "
 
-// peerSilence returns how long a Galera peer has been silent when it is suspected: the timeout, and
-// on average half of the check period. Both are in seconds. It returns 0 if one cannot be parsed.
-func peerSilence(timeout, period string) time.Duration {
-	t, err := time.ParseDuration(timeout + "s")
-	p, err2 := time.ParseDuration(period + "s")
-	if err != nil || err2 != nil {
-		return 0
-	}
-	return t + p/2
+// galeraPeriod returns the value of a setting such as "evs.suspect_timeout = PT0.500S;" in the
+// settings of a server. It returns 0 if the setting is missing, or not in seconds.
+func galeraPeriod(settings, name string) time.Duration {
+	_, rest, _ := strings.Cut(settings, name+" = PT")
+	seconds, _, _ := strings.Cut(rest, "S;")
+	period, _ := time.ParseDuration(seconds + "s") // 0 after an error
+	return period
 }
 
 // logIdentifiers returns the syslog identifiers of all programs that logPatterns has patterns for.

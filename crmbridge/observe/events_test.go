@@ -263,7 +263,7 @@ func TestEvents(t *testing.T) {
 			logMessage(1*s, "mariadbd", "2026-11-23 12:49:39 0 [Note] WSREP: New COMPONENT: primary = no, bootstrap = no, my_idx = 0, memb_num = 1"),
 			logMessage(1*s, "mariadbd", "2026-11-23 12:49:39 2 [Note] WSREP: ####### processing CC -1, local, unordered"),
 			logMessage(1*s, "mariadbd", "2026-11-23 12:49:39 0 [Note] WSREP: Server status change joined -> synced"),
-			logMessage(2*s, "mariadbd", "2026-11-23 12:49:40 0 [Note] WSREP: Passing config to GCS: base_dir = /var/lib/mysql/; evs.inactive_check_period = PT0.100S; evs.send_window = 4; evs.suspect_timeout = PT0.500S; gcache.dir = /var/lib/mysql/"),
+			logMessage(2*s, "mariadbd", "2026-11-23 12:49:40 0 [Note] WSREP: Passing config to GCS: base_dir = /var/lib/mysql/; evs.inactive_check_period = PT0.100S; evs.join_retrans_period = PT0.1S; evs.send_window = 4; evs.suspect_timeout = PT0.500S; gcache.dir = /var/lib/mysql/"),
 			logMessage(2*s, "mariadbd", "2026-11-23 12:49:40 0 [Note] WSREP: evs::proto(17bc54a0-94b0, OPERATIONAL, view_id(REG,006b9bf6-a9c7,5)) suspecting node: 084885a5-a76a"),
 			logMessage(2*s, "mariadbd", "2026-11-23 12:49:40 0 [Note] WSREP: evs::proto(17bc54a0-94b0, GATHER, view_id(REG,006b9bf6-a9c7,5)) suspecting node: 084885a5-a76a"),
 			logMessage(2*s, "mariadbd", "2026-11-23 12:49:40 0 [Note] WSREP: (17bc54a0-94b0, 'ssl://0.0.0.0:4567') connection established to 084885a5-a76a ssl://192.0.2.3:4567"),
@@ -273,7 +273,7 @@ func TestEvents(t *testing.T) {
 		}, []string{
 			"12:00:00.000 journal  transition-begun on db1 log", "12:00:00.000 journal  transition-ended on db1 log", "12:00:00.000 journal  token-lost 267ms on db1 log",
 			"12:00:00.000 journal  view-changed on db1 log", "12:00:00.000 journal  database-changed on db1 log",
-			"12:00:00.000 journal  peer-suspected 550ms on db1 log", "12:00:00.000 journal  peer-connected on db1 log",
+			"12:00:00.000 journal  peer-suspected 550ms on db1 log", "12:00:00.000 journal  peer-connected after 50ms on db1 log",
 			"12:00:00.000 journal  view-changed on db1 log", "12:00:00.000 journal  view-changed applied on db1 log",
 		}},
 	} {

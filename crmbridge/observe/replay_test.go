@@ -265,6 +265,8 @@ func eventText(e incident.Event) string {
 		s += " applied"
 	case e.Silence > 0:
 		s += " " + e.Silence.String()
+	case e.Delay > 0:
+		s += " after " + e.Delay.String()
 	case e.Change.Name != "":
 		s += fmt.Sprintf(" %s=%s", e.Change.Name, e.Change.Value)
 	}

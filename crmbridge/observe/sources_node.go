@@ -98,7 +98,7 @@ const searchTimeout = 10 * time.Second
 
 // sendGaleraSettings sends the log message with Galera's settings, which mariadbd wrote when it
 // started, if it is found before ctx ends. Errors are ignored, because without the message only the
-// time at which a Galera peer fell silent is less exact.
+// times at which a Galera peer fell silent or asked to join are less exact.
 func (s *source) sendGaleraSettings(ctx context.Context, units []string) {
 	l, found, err := journalctl.Newest(ctx, journalctl.Filter{Units: units, Identifiers: []string{"mariadbd"}}, gcsConfig)
 	if err == nil && found {
