@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -81,7 +82,7 @@ END`)
 		{"watch, an impossible objective", []string{"watch", "--address", working, "--objective", "101%"}, cli.ExitUsage, "--objective"},
 		{"watch, an empty window", []string{"watch", "--address", working, "--objective", "99%", "--window", "0d"}, cli.ExitUsage, "--window"},
 		{"watch, a window without an objective", []string{"watch", "--address", working, "--window", "7d"}, cli.ExitUsage, "needs --objective"},
-		{"the ledger on a full disk", []string{"run", "--no-verify", "--address", working, "--timeout", "10s", "--before", "300ms", "--ledger", "/dev/full", "--", "touch", file + ".injected"}, exitNoStart, "no space left"},
+		{"the ledger on a full disk", slices.Concat([]string{"run"}, slowMachineOptions(), []string{"--address", working, "--ledger", "/dev/full", "--", "touch", file + ".injected"}), exitNoStart, "no space left"},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			undo := filepath.Join(t.TempDir(), "undo.json")
@@ -130,7 +131,8 @@ func TestLogOnFullDisk(t *testing.T) {
 	defer full.Close()
 	working, injected := fakeServer{}.serve(t), filepath.Join(t.TempDir(), "injected")
 	var stderr bytes.Buffer
-	status := command([]string{"run", "--no-verify", "--address", working, "--timeout", "10s", "--before", "300ms", "--", "touch", injected}, withPassword, full, &stderr, nil)
+	args := slices.Concat([]string{"run"}, slowMachineOptions(), []string{"--address", working, "--", "touch", injected})
+	status := command(args, withPassword, full, &stderr, nil)
 	if status != exitNoStart || !strings.Contains(stderr.String(), "no space left") || strings.Count(stderr.String(), "\n") != 1 {
 		t.Errorf("status %d: %s", status, stderr.String())
 	}
