@@ -130,8 +130,8 @@ func isDown(end Event, at time.Time) bool { return end.Kind == "" || !end.At.Wal
 //     nearer.
 func (g *grouper) incidentOf(e Event, f failure) *group {
 	if f.resource != "" {
-		owner := g.detectingIncident(e, f)
-		if owner != nil || !f.state.pending[instance{f.resource, e.Node}] {
+		i := instance{f.resource, e.Node}
+		if owner := g.detectingIncident(e, f); owner != nil || !f.state.pending[i] || !f.state.isManaged(i) {
 			return owner
 		}
 	}
@@ -213,8 +213,8 @@ func (c eventCause) hasSign(e, end Event) bool {
 	limit, late := clockSlack, c.event.At.Wall.Sub(e.At.Wall)
 	switch e.Kind {
 	case TransitionBegun: // each DC numbers its transitions from 0, so the number alone is not enough
-		isSame := c.event.Op.Transition == e.Transition.Number && late >= 0 && late <= maxReaction
-		return c.kind == ClusterDecision && isSame
+		isSame := c.event.Op.Key != "" && c.event.Op.Transition == e.Transition.Number
+		return c.kind == ClusterDecision && isSame && late >= 0 && late <= maxReaction
 	case ProbeBad:
 		limit = maxReaction
 	case PeerSuspected, ViewChanged:

@@ -230,7 +230,9 @@ func (g *group) transitions() []TransitionRef {
 // addTransition adds a transition to a list, and returns the list. If the list already has the
 // transition, that one gets the missing fields, and the new outcome.
 func addTransition(all []TransitionRef, t TransitionRef) []TransitionRef {
-	i := slices.IndexFunc(all, func(o TransitionRef) bool { return o.Number == t.Number })
+	i := slices.IndexFunc(all, func(o TransitionRef) bool {
+		return o.Number == t.Number && (o.DC == t.DC || o.DC == "" || t.DC == "") // each DC has its own numbers
+	})
 	if i < 0 {
 		return append(all, t)
 	}

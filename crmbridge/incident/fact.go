@@ -32,6 +32,7 @@ type Fact struct {
 	Members  int       `json:"members,omitempty"` // of a view
 	Abrupt   bool      `json:"abrupt,omitempty"`  // the server or node did not leave in order
 	Late     bool      `json:"late,omitempty"`    // detected at At, but may have happened earlier
+	Pending  bool      `json:"pending,omitempty"` // an operation started at At, and makes the change later
 	Earlier  bool      `json:"earlier,omitempty"` // of an earlier incident that was not over
 	Assumed  bool      `json:"assumed,omitempty"` // no source reported it, but Pacemaker had nothing left to do
 	Basis    Basis     `json:"basis,omitempty"`

@@ -24,9 +24,15 @@ func (g *group) facts() []Fact {
 func (g *group) eventFacts() []Fact {
 	var facts []Fact
 	for i, e := range g.events {
-		if e.Kind != ViewChanged || !g.isAppliedLater(i) {
-			facts = append(facts, g.factsOf(e)...)
+		next, hasNext := g.nextView(i)
+		switch {
+		case !hasNext:
+		case e.Kind == ViewChanged && next.View.Applied && next.View.ID == e.View.ID:
+			continue // a view counts from the time when the server can commit in it
+		case e.Kind == PeerConnected: // the peer has asked to join before the next view
+			e.Delay = min(e.Delay, next.At.Wall.Sub(e.At.Wall)/2)
 		}
+		facts = append(facts, g.factsOf(e)...)
 	}
 	return facts
 }
@@ -250,7 +256,7 @@ func (c *cluster) completeFromOperation(f *Fact, e Event) {
 	switch {
 	case e.Kind == OperationBegun:
 		if e.Op.Action == "stop" || e.Op.Action == "demote" {
-			f.Subject = subject
+			f.Subject, f.Pending = subject, true
 		}
 	case e.Op.Failed && !e.Op.IsProbe():
 		f.Subject, f.Late = subject, e.Op.Action == "monitor"
@@ -259,14 +265,15 @@ func (c *cluster) completeFromOperation(f *Fact, e Event) {
 	}
 }
 
-// isAppliedLater reports whether event i, a new Galera view, is followed by the event that the same
-// server can commit in this view. Then the view counts from the later event on.
-func (g *group) isAppliedLater(i int) bool {
-	view := g.events[i]
-	for _, e := range g.events[i+1:] {
-		if e.Kind == ViewChanged && e.Node == view.Node {
-			return e.View.Applied && e.View.ID == view.View.ID
+// nextView returns the first event about a Galera view after event i, on the node of event i. It
+// returns false if there is none, or if event i is not about the members of a Galera component.
+func (g *group) nextView(i int) (Event, bool) {
+	if e := g.events[i]; e.Kind == ViewChanged || e.Kind == PeerConnected {
+		for _, next := range g.events[i+1:] {
+			if next.Kind == ViewChanged && next.Node == e.Node {
+				return next, true
+			}
 		}
 	}
-	return false
+	return Event{}, false
 }

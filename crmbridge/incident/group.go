@@ -163,7 +163,8 @@ func (g *grouper) startsIncident(cause eventCause) bool {
 		return !g.current.open && since > maxReaction
 	case !g.current.open:
 		flaps := cause.kind.Failure() && cause.event.Node == g.current.root.Node
-		isSameLoss := cause.kind == NodeLost && g.current.kind == NodeLost // the CIB reports one node after another
+		previous := g.current.causesInCIB[len(g.current.causesInCIB)-1]
+		isSameLoss := cause.kind == NodeLost && previous.kind == NodeLost // the CIB reports one node after another
 		return !flaps && !isSameLoss || since > clockSlack
 	}
 	// The incident waits for this node, or for this server, which its agent has reported as unfit.

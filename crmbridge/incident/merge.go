@@ -73,12 +73,16 @@ const maxDetectionGap = 30 * time.Second
 // show the state of the service.
 func (r Record) isDisconnected(all []Record) bool {
 	return r.Cause.Kind == QuorumGone && slices.ContainsFunc(all, func(o Record) bool {
-		isLoss := o.Cause.Kind == NodeLost || o.Cause.Kind == NodeFenced
 		losses := append([]Evidence{{At: o.Begin.At}}, o.Cause.Evidence...) // the node can be lost again
-		return isLoss && o.Cause.Node == r.Cause.Node && slices.ContainsFunc(losses, func(loss Evidence) bool {
+		return o.Cause.isLossOf(r.Cause.Node) && slices.ContainsFunc(losses, func(loss Evidence) bool {
 			return loss.At.Sub(r.Begin.At).Abs() <= maxDetectionGap && !hasReturned(all, r.Cause.Node, loss.At, r.Begin.At)
 		})
 	})
+}
+
+// isLossOf reports whether the cause is that a node was lost or fenced.
+func (c Cause) isLossOf(node string) bool {
+	return (c.Kind == NodeLost || c.Kind == NodeFenced) && c.Node == node
 }
 
 // hasReturned reports whether a node joined the cluster again between two times.
@@ -209,11 +213,14 @@ func (r *Record) add(o Record) {
 }
 
 // addFacts adds the facts of another node, except the state before the incident: r has this state,
-// and a node that returned during the incident read it too late. If the other node lost quorum,
-// only the facts about itself are added.
+// and a node that returned during the incident read it too late. If the other node lost quorum
+// and r has its loss, it was disconnected: then only the facts about itself are added. Otherwise its
+// peers have failed, and only this node can report that.
 func (r *Record) addFacts(o Record) {
+	node := o.Observers[0]
+	isDisconnected := o.hasCause(QuorumGone) && slices.ContainsFunc(r.causes(), func(c Cause) bool { return c.isLossOf(node) })
 	theirs := slices.DeleteFunc(slices.Clone(o.Facts), func(f Fact) bool {
-		return f.At.IsZero() || o.hasCause(QuorumGone) && f.Node != o.Observers[0]
+		return f.At.IsZero() || isDisconnected && f.Node != node
 	})
 	r.Facts = slices.Concat(r.Facts, theirs)
 }

@@ -150,10 +150,7 @@ func (r factLog) lastMembership(node string, until time.Time) (last time.Time) {
 // server or floating IP on this node; the loss was later.
 func (r factLog) correctLoss(f, previous Fact) Fact {
 	reportedAt := f.At
-	lost := laterTime(previous.At, reportedAt.Add(-maxLossDelay))
-	isOther := func(t Fact) bool { return t.Node != "" && t.Node != f.Node } // another node left in order
-	tokens := slices.DeleteFunc(slices.Clone(r.bySubject[SubjectToken]), isOther)
-	if token, found := tokens.firstBetween(lost, reportedAt); found {
+	if token, found := r.tokenStop(f.Node, laterTime(previous.At, reportedAt.Add(-maxLossDelay)), reportedAt); found {
 		f.At, f.Basis, f.How = token.At, token.Basis, token.How
 	}
 	var excludedAt time.Time
@@ -174,6 +171,23 @@ func (r factLog) correctLoss(f, previous Fact) Fact {
 		f.At, f.Basis, f.How = fenced.At, Estimated, "at the latest when "+fenced.How
 	}
 	return f
+}
+
+// tokenStop returns when Corosync's token stopped because a node was lost, or else when the node left
+// the membership. It only uses facts after one time and not after another, and returns false if there is
+// none. If the token stopped again after another node had left, the earlier stop was because of that node.
+func (r factLog) tokenStop(node string, after, until time.Time) (stop Fact, found bool) {
+	var hasOtherLeft bool
+	for _, t := range r.bySubject[SubjectToken] {
+		switch {
+		case !t.At.After(after) || t.At.After(until):
+		case t.Node != "" && t.Node != node:
+			hasOtherLeft = true
+		case !found, hasOtherLeft && t.Node == "" && stop.Node == "":
+			stop, found, hasOtherLeft = t, true, false
+		}
+	}
+	return stop, found
 }
 
 // addReturn adds the fact f that a node returned with its resources, because it was only

@@ -23,7 +23,7 @@ type serviceHistory struct {
 }
 
 // wait is a time in which a server could not commit, because a Galera peer was silent and not yet
-// excluded, or connected and not yet admitted.
+// excluded, or had asked to join and was not yet admitted.
 type wait struct{ from, to Fact }
 
 // stateAt returns the state of the service at a time. This is the definition of an interruption:
@@ -199,7 +199,7 @@ func (r factLog) timelines(subject Subject) map[string]timeline {
 }
 
 // addWaits adds the times in which servers could not commit, because a silent peer was not yet
-// excluded, or a connected one not yet admitted.
+// excluded, or a joining one not yet admitted.
 func (s *serviceHistory) addWaits(r factLog) {
 	var changes []Fact
 	add := func(from Fact, view viewChange) {
@@ -222,15 +222,13 @@ func (s *serviceHistory) addWaits(r factLog) {
 }
 
 // isReportedByKernel reports whether the kernel of the node reported the same change of the
-// floating IP as f, a fact of the CIB, within clockSlack. The kernel can be later, because a stop
-// needs time to remove the address. But a failed monitor or the loss of the node is no report of a
-// later removal. addresses has the facts of all sources.
+// floating IP as f, a fact of the CIB, up to clockSlack earlier. After the start of a stop, the
+// kernel can also be that much later. addresses has the facts of all sources.
 func isReportedByKernel(f Fact, addresses timeline) bool {
-	isFailure := f.Late || f.Abrupt
 	return slices.ContainsFunc(addresses.ofNode(f.Node), func(k Fact) bool {
 		late := f.At.Sub(k.At)
 		isSame := k.Source == FromKernel && k.Yes == f.Yes && late.Abs() <= clockSlack
-		return isSame && (late >= 0 || !isFailure)
+		return isSame && (late >= 0 || f.Pending)
 	})
 }
 

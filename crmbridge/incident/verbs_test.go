@@ -25,8 +25,8 @@ var verbs = map[string]func(e *Event, words []string){
 		setOperation(e, OperationBegun, []string{w[0], "monitor", w[1]})
 		e.Op.Interval = 0
 	},
-	"transition": func(e *Event, w []string) { // NUMBER FILE
-		setFields(TransitionBegun, FromJournal)(e, []string{"db1"})
+	"transition": func(e *Event, w []string) { // NUMBER FILE [DC]
+		setFields(TransitionBegun, FromJournal)(e, append(w[2:], "db1"))
 		e.Transition.Number, _ = strconv.Atoi(w[0])
 		e.Transition.PEInput = w[1]
 	},

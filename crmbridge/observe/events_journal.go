@@ -81,7 +81,7 @@ func logPatterns() []logPattern {
 			}},
 		{"mariadbd", gcsConfig, regexp.MustCompile(gcsConfig + `(.*)`),
 			func(t *translator, found []string) incident.Event {
-				// A periodic action is on average half of its period away.
+				// On average, a periodic action runs after half of its period.
 				period := func(name string) time.Duration { return galeraPeriod(found[1], name) }
 				t.peerSilence = period("evs.suspect_timeout") + period("evs.inactive_check_period")/2
 				t.joinDelay = period("evs.join_retrans_period") / 2
