@@ -219,8 +219,8 @@ func (c *cluster) facts() []Fact {
 	return append(facts, Fact{Subject: SubjectView, Yes: true, Members: members})
 }
 
-// returnedFacts returns facts for the resources that run on a returned node. They never stopped:
-// the node was only disconnected.
+// returnedFacts returns facts for the resources that run on a returned node. They never stopped if
+// the node was only disconnected; otherwise a later fact refutes them.
 func (c *cluster) returnedFacts(returned Event) []Fact {
 	var facts []Fact
 	for _, state := range c.facts() {

@@ -67,7 +67,8 @@ func viewChanges(views, servers timeline) (exclusions, admissions []viewChange) 
 
 // addCorrected adds a fact to the timeline t of its subject and node, after correcting its time,
 // and returns the timeline. It leaves out an assumed fact that contradicts a failure that the CIB
-// has not reported. The return of a node can remove its short loss instead (addReturn).
+// has not reported. The return of a node can remove its short loss instead (addReturn), and is
+// removed if the next fact refutes it.
 func (r factLog) addCorrected(t timeline, f Fact) timeline {
 	previous, _ := t.at(f.At)
 	switch {
@@ -76,6 +77,8 @@ func (r factLog) addCorrected(t timeline, f Fact) timeline {
 	case f.Yes && f.Late:
 		return r.addReturn(t, f, previous)
 	case f.Yes:
+	case len(t) > 0 && f.refutes(t[len(t)-1]):
+		t = t[:len(t)-1]
 	case f.Subject == SubjectAddress && f.Source == FromJournal:
 		f = r.correctTotalLoss(f)
 	case !previous.Yes:
