@@ -52,14 +52,6 @@ func (f Fact) ends(failure Fact) bool {
 	return f.Yes && !f.Assumed && (isSame || isMoved)
 }
 
-// refutes reports whether this fact shows that a node did not return with a running resource, as the
-// fact before it states. The CIB then reports the resource as stopped, without a failure or the start
-// of a stop: the node has rebooted, or has stopped the resource while it had no quorum.
-func (f Fact) refutes(before Fact) bool {
-	isStopped := f.Source == FromCIB && !f.Yes && !f.Pending && !f.Late && !f.Abrupt
-	return before.Yes && before.Late && isStopped
-}
-
 // isOwnFailure reports whether the fact is a failure or a stop in this incident, not in an earlier
 // one.
 func (f Fact) isOwnFailure() bool { return !f.Yes && !f.Earlier && !f.At.IsZero() }

@@ -214,11 +214,12 @@ func (r *Record) add(o Record) {
 
 // addFacts adds the facts of another node, except the state before the incident: r has this state,
 // and a node that returned during the incident read it too late. If the other node lost quorum
-// and r has its loss, it was disconnected: then only the facts about itself are added. Otherwise its
-// peers have failed, and only this node can report that.
+// and r has its loss or is finished, it was disconnected: then only the facts about itself are added.
+// Otherwise its peers have failed, and only this node can report that.
 func (r *Record) addFacts(o Record) {
 	node := o.Observers[0]
-	isDisconnected := o.hasCause(QuorumGone) && slices.ContainsFunc(r.causes(), func(c Cause) bool { return c.isLossOf(node) })
+	hasLoss := slices.ContainsFunc(r.causes(), func(c Cause) bool { return c.isLossOf(node) })
+	isDisconnected := o.hasCause(QuorumGone) && (hasLoss || !r.Open)
 	theirs := slices.DeleteFunc(slices.Clone(o.Facts), func(f Fact) bool {
 		return f.At.IsZero() || isDisconnected && f.Node != node
 	})

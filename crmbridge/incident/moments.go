@@ -77,7 +77,7 @@ func (r factLog) addCorrected(t timeline, f Fact) timeline {
 	case f.Yes && f.Late:
 		return r.addReturn(t, f, previous)
 	case f.Yes:
-	case len(t) > 0 && f.refutes(t[len(t)-1]):
+	case len(t) > 0 && r.refutesReturn(f, t[len(t)-1]):
 		t = t[:len(t)-1]
 	case f.Subject == SubjectAddress && f.Source == FromJournal:
 		f = r.correctTotalLoss(f)
@@ -94,6 +94,16 @@ func (r factLog) addCorrected(t timeline, f Fact) timeline {
 		f = r.correctFailure(f, previous)
 	}
 	return append(t, f)
+}
+
+// refutesReturn reports whether f shows that a node did not return with a running resource, as the fact
+// before states. The CIB then reports the resource as stopped, without a failure or the start of a
+// stop: the node has rebooted, or has stopped the resource while it had no quorum.
+func (r factLog) refutesReturn(f, before Fact) bool {
+	isReturn := before.Yes && before.Late
+	isStopped := f.Source == FromCIB && !f.Late && !f.Abrupt
+	isStop := func(o Fact) bool { return o.Pending && o.At.After(before.At) && !o.At.After(f.At) }
+	return isReturn && isStopped && !slices.ContainsFunc(r.bySubject[f.Subject].ofNode(f.Node), isStop)
 }
 
 // correctTotalLoss corrects the time of f, the loss of all nodes. Each node reports the time of its own
@@ -184,9 +194,13 @@ func (r factLog) tokenStop(node string, after, until time.Time) (stop Fact, foun
 	for _, t := range r.bySubject[SubjectToken] {
 		switch {
 		case !t.At.After(after) || t.At.After(until):
-		case t.Node != "" && t.Node != node:
+		case t.Node == node && found:
+			return stop, true
+		case t.Node == node:
+			return t, true
+		case t.Node != "":
 			hasOtherLeft = true
-		case !found, hasOtherLeft && t.Node == "" && stop.Node == "":
+		case !found, hasOtherLeft:
 			stop, found, hasOtherLeft = t, true, false
 		}
 	}
