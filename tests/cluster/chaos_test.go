@@ -83,6 +83,10 @@ func (c chaosDir) command(ctx context.Context, f *fixture, commands string) *exe
 // sshOptions are the options with which chaos run injects faults with ssh.
 const sshOptions = targetOptions + " --password-file password --target ssh --inventory machines --undo-file undo.json"
 
+// lightLoadOptions let chaos run write 20 times a second instead of 100 times. Its default load and a
+// second lab can overload a slow machine, and then the cluster never counts as healthy.
+const lightLoadOptions = " --interval 50ms --threshold 500ms --direct 200ms"
+
 // faultSummary is the result for one fault in summary.json.
 type faultSummary struct {
 	Fault        string    `json:"fault"`
@@ -113,7 +117,7 @@ func (c chaosDir) runCustomFault(t *testing.T, f *fixture, name, on, script stri
 		t.Fatal(err)
 	}
 	c.writeFile(t, name+".json", string(faults))
-	run := fmt.Sprintf("chaos run %[1]s --catalogue %[1]s.json --yes --out %[1]s %s %s", name, sshOptions, strings.Join(options, " "))
+	run := fmt.Sprintf("chaos run %[1]s --catalogue %[1]s.json --yes --out %[1]s %s %s", name, sshOptions+lightLoadOptions, strings.Join(options, " "))
 	out, err := c.command(t.Context(), f, run).CombinedOutput()
 	t.Logf("%s", out)
 	if exit := (*exec.ExitError)(nil); !errors.As(err, &exit) {
@@ -156,7 +160,7 @@ const selectRun = "SELECT run INTO @run FROM chaos.writes ORDER BY written DESC 
 // which may have been refused, nor one of the newest, which may not be acknowledged yet.
 func testLostRow(t *testing.T, f *fixture, c chaosDir) {
 	summary := c.runCustomFault(t, f, "lose-a-row", "holder", `mariadb chaos -e "SET innodb_lock_wait_timeout = 5; `+selectRun+`
-		SELECT MAX(id) - 100 INTO @last FROM writes WHERE run = @run AND id < 1 << 40;
+		SELECT MAX(id) - 20 INTO @last FROM writes WHERE run = @run AND id < 1 << 40;
 		SELECT MIN(id) INTO @id FROM writes WHERE run = @run AND id >= @last;
 		DELETE FROM writes WHERE run = @run AND id = @id"`)
 	summary.checkViolations(t, "lost")
@@ -185,7 +189,7 @@ func testResurrectedRow(t *testing.T, f *fixture, c chaosDir) {
 		nft delete table inet holdfast_chaos
 		sleep 3
 		mariadb chaos -e "SET SESSION TRANSACTION ISOLATION LEVEL READ COMMITTED; `+selectRun+`
-			SELECT MAX(id) - 100 INTO @last FROM chaos.writes WHERE run = @run AND id < 1 << 40;
+			SELECT MAX(id) - 20 INTO @last FROM chaos.writes WHERE run = @run AND id < 1 << 40;
 			INSERT INTO chaos.writes (run, id, node) SELECT @run, s.seq, 'nobody' FROM seq_0_to_100000 s
 			WHERE s.seq < @last AND s.seq NOT IN (SELECT id FROM chaos.writes WHERE run = @run AND id < 1 << 40)"`).checkViolations(t, "resurrected")
 }
@@ -262,7 +266,7 @@ func (c chaosDir) checkNothingInjected(t *testing.T, f *fixture) {
 // undone anyway.
 func testKilledChaos(t *testing.T, f *fixture, c chaosDir) {
 	holder := f.waitHealthy(t, "db1").Running("vip")[0]
-	cmd := c.command(t.Context(), f, "exec chaos run standby --yes"+sshOptions)
+	cmd := c.command(t.Context(), f, "exec chaos run standby --yes"+sshOptions+lightLoadOptions)
 	output := &bytes.Buffer{}
 	cmd.Stdout, cmd.Stderr = output, output
 	if err := cmd.Start(); err != nil {
@@ -290,7 +294,9 @@ func testDemonstrationGuide(t *testing.T, f *fixture, c chaosDir) {
 		case "client":
 			f.waitHealthy(t, "db1")
 			// The machine may be busy.
-			commands := strings.ReplaceAll(b.commands, "--max-interruption 500ms", "--max-interruption 1m")
+			commands := strings.NewReplacer(
+				"--max-interruption 500ms", "--max-interruption 1m", `chaos run "$fault"`, `chaos run "$fault"`+lightLoadOptions,
+			).Replace(b.commands)
 			out, err := c.command(t.Context(), f, commands).CombinedOutput()
 			t.Logf("%s\n%s", commands, out)
 			if err != nil {
