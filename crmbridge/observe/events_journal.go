@@ -83,7 +83,9 @@ func logPatterns() []logPattern {
 			func(t *translator, found []string) incident.Event {
 				// On average, a periodic action runs after half of its period.
 				period := func(name string) time.Duration { return galeraPeriod(found[1], name) }
-				t.peerSilence = period("evs.suspect_timeout") + period("evs.inactive_check_period")/2
+				if t.peerSilence = period("evs.suspect_timeout"); t.peerSilence > 0 { // otherwise unknown
+					t.peerSilence += period("evs.inactive_check_period") / 2
+				}
 				t.joinDelay = period("evs.join_retrans_period") / 2
 				return incident.Event{}
 			}},

@@ -276,6 +276,10 @@ func TestEvents(t *testing.T) {
 			"12:00:00.000 journal  peer-suspected 550ms on db1 log", "12:00:00.000 journal  peer-connected after 50ms on db1 log",
 			"12:00:00.000 journal  view-changed on db1 log", "12:00:00.000 journal  view-changed applied on db1 log",
 		}},
+		{"the silence of a peer is unknown if the suspect timeout is", []input{
+			logMessage(0, "mariadbd", "2026-11-23 12:49:40 0 [Note] WSREP: Passing config to GCS: evs.inactive_check_period = PT0.100S; evs.suspect_timeout = PT1M;"),
+			logMessage(0, "mariadbd", "2026-11-23 12:49:40 0 [Note] WSREP: evs::proto(17bc54a0-94b0, OPERATIONAL, view_id(REG,006b9bf6-a9c7,5)) suspecting node: 084885a5-a76a"),
+		}, []string{"12:00:00.000 journal  peer-suspected on db1 log"}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			if diff := cmp.Diff(tt.want, translateAll(t, tt.inputs)); diff != "" {
