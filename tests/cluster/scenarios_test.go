@@ -54,20 +54,34 @@ func testMissingGrastate(t *testing.T, f *fixture) {
 	}
 }
 
-// nodesByPosition returns the nodes sorted by the position in their grastate.dat, the oldest first.
-// All servers must be stopped. The server that has stopped last has the newest position, because
-// each change of the members is a transaction.
+// nodesByPosition returns the nodes sorted by the position of their data, the oldest first. All
+// servers must be stopped.
 func (f *fixture) nodesByPosition(t *testing.T) []string {
 	t.Helper()
 	seqnos := map[string]int{}
 	for _, node := range lab.NodeNames() {
-		n, err := strconv.Atoi(strings.TrimSpace(f.run(t, node, "sed", "-n", "s/^seqno: *//p", grastateFile)))
-		if err != nil {
-			t.Fatal(err)
-		}
-		seqnos[node] = n
+		seqnos[node] = f.lastSeqno(t, node)
 	}
+	t.Logf("seqnos of the stopped servers: %v", seqnos)
 	return slices.SortedFunc(maps.Keys(seqnos), func(a, b string) int { return seqnos[a] - seqnos[b] })
+}
+
+// lastSeqno returns the seqno of the last transaction of a stopped server. If the server crashed or
+// was killed during its shutdown, grastate.dat has the seqno -1, although the data may be the newest.
+func (f *fixture) lastSeqno(t *testing.T, node string) int {
+	t.Helper()
+	text := strings.TrimSpace(f.run(t, node, "sed", "-n", "s/^seqno: *//p", grastateFile))
+	if text == "-1" {
+		t.Logf("the server on %s did not stop in order:\n%s", node,
+			f.run(t, node, "journalctl", "--lines=30", "--unit=mariadb"))
+		_, text, _ = strings.Cut(f.run(t, node, "galera_recovery"), ":") // --wsrep_start_position=UUID:SEQNO
+		text, _, _ = strings.Cut(strings.TrimSpace(text), ",")           // a GTID may follow
+	}
+	seqno, err := strconv.Atoi(text)
+	if err != nil {
+		t.Fatalf("read the seqno of %s: %v", node, err)
+	}
+	return seqno
 }
 
 // testForcedBootstrap chooses the node that bootstraps as the heartbeat agent documents it: while
