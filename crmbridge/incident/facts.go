@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"time"
 )
 
 // facts returns all facts about the service for the record: from the state before the incident,
@@ -23,14 +24,23 @@ func (g *group) facts() []Fact {
 // eventFacts returns the facts about the service that the events of the incident report.
 func (g *group) eventFacts() []Fact {
 	var facts []Fact
+	lastView := map[string]time.Time{}
 	for i, e := range g.events {
-		next, hasNext := g.nextView(i)
-		switch {
-		case !hasNext:
-		case e.Kind == ViewChanged && next.View.Applied && next.View.ID == e.View.ID:
-			continue // a view counts from the time when the server can commit in it
-		case e.Kind == PeerConnected: // the peer has asked to join before the next view
-			e.Delay = min(e.Delay, next.At.Wall.Sub(e.At.Wall)/2)
+		switch e.Kind {
+		case ViewChanged:
+			lastView[e.Node] = e.At.Wall
+			if next, found := g.nextView(i); found && next.View.Applied && next.View.ID == e.View.ID {
+				continue // a view counts from the time when the server can commit in it
+			}
+		case PeerConnected: // the peer has asked to join before the next view
+			if next, found := g.nextView(i); found {
+				e.Delay = min(e.Delay, next.At.Wall.Sub(e.At.Wall)/2)
+			}
+		case PeerSuspected: // the peer has agreed to the last view, so its silence began later
+			if view, found := lastView[e.Node]; found {
+				e.Silence = min(e.Silence, e.At.Wall.Sub(view)-time.Millisecond)
+			}
+		default:
 		}
 		facts = append(facts, g.factsOf(e)...)
 	}
@@ -265,14 +275,12 @@ func (c *cluster) completeFromOperation(f *Fact, e Event) {
 	}
 }
 
-// nextView returns the first event about a Galera view after event i, on the node of event i. It
-// returns false if there is none, or if event i is not about the members of a Galera component.
+// nextView returns the first event about a Galera view after event i, on the node of event i; false
+// if there is none.
 func (g *group) nextView(i int) (Event, bool) {
-	if e := g.events[i]; e.Kind == ViewChanged || e.Kind == PeerConnected {
-		for _, next := range g.events[i+1:] {
-			if next.Kind == ViewChanged && next.Node == e.Node {
-				return next, true
-			}
+	for _, next := range g.events[i+1:] {
+		if next.Kind == ViewChanged && next.Node == g.events[i].Node {
+			return next, true
 		}
 	}
 	return Event{}, false
