@@ -69,13 +69,15 @@ func removeOverlaps(records []Record) {
 const maxDetectionGap = 30 * time.Second
 
 // isDisconnected reports whether a record is that of a disconnected node: the node lost quorum
-// while its peers recorded its loss, and had not returned since then. Only the records of the peers
-// show the state of the service.
+// while its peers recorded its loss, and had not returned since then. If it was fenced before it lost
+// quorum, its record has no cause, and begins with the loss. Only the records of the peers show the
+// state of the service.
 func (r Record) isDisconnected(all []Record) bool {
-	return r.Cause.Kind == QuorumGone && slices.ContainsFunc(all, func(o Record) bool {
+	maxGap, mayBe := map[CauseKind]time.Duration{QuorumGone: maxDetectionGap, ServiceUnseen: clockSlack}[r.Cause.Kind]
+	return mayBe && slices.ContainsFunc(all, func(o Record) bool {
 		losses := append([]Evidence{{At: o.Begin.At}}, o.Cause.Evidence...) // the node can be lost again
 		return o.Cause.isLossOf(r.Cause.Node) && slices.ContainsFunc(losses, func(loss Evidence) bool {
-			return loss.At.Sub(r.Begin.At).Abs() <= maxDetectionGap && !hasReturned(all, r.Cause.Node, loss.At, r.Begin.At)
+			return loss.At.Sub(r.Begin.At).Abs() <= maxGap && !hasReturned(all, r.Cause.Node, loss.At, r.Begin.At)
 		})
 	})
 }
