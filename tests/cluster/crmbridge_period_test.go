@@ -120,6 +120,7 @@ func failAllServers(t *testing.T, f *fixture) {
 func (f *fixture) comparePeriod(t *testing.T, c chaosDir, dir string, inject func(mark func(fault string))) period.Report {
 	t.Helper()
 	var faults []period.Fault
+	f.prioritizeServers(t)
 	stop := c.startChaosWatch(t, f)
 	inject(func(fault string) { faults = append(faults, period.Fault{Name: fault, At: time.Now()}) })
 	measured := stop()
@@ -177,8 +178,8 @@ func (f *fixture) checkSLA(t *testing.T, journals []string, p period.Period, rep
 func (c chaosDir) startChaosWatch(t *testing.T, f *fixture) (stop func() []byte) {
 	t.Helper()
 	const output, log, access = "watch.json", "watch.log", " --address " + lab.FloatingIP + " --password-file password"
-	watch := c.command(t.Context(), f, fmt.Sprintf("exec >%s 2>%s; chaos init%s >&2; exec chaos watch%[3]s --interval 10ms --threshold %v --output json",
-		output, log, access, period.Threshold))
+	watch := c.command(t.Context(), f, fmt.Sprintf("exec >%s 2>%s; chaos init%s >&2; exec %s chaos watch%[3]s --interval 10ms --threshold %[5]v --output json",
+		output, log, access, withHighPriority, period.Threshold))
 	if err := watch.Start(); err != nil {
 		t.Fatal(err)
 	}

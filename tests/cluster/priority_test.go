@@ -1,0 +1,35 @@
+//go:build lab
+
+package cluster
+
+import (
+	"strings"
+	"testing"
+
+	"holdfast/tests/lab"
+)
+
+// In the lab, a node that boots takes processor time from the servers of the other nodes and from
+// the client. Then writes stall although the cluster has no failure, which cannot happen on separate
+// machines. A higher priority prevents this. It is the nice value of an autogroup, because that of a
+// process counts only within its session (sched(7), "The autogroup feature").
+const (
+	highPriority = "-12"
+	// priorityDropIn raises the priority of a server as soon as it has started.
+	priorityDropIn = "[Service]\nExecStartPost=+/bin/sh -c 'echo " + highPriority + " >/proc/${MAINPID}/autogroup'\n"
+	// withHighPriority is a shell command that runs its arguments with a high priority.
+	withHighPriority = `setsid sh -ec 'echo ` + highPriority + ` >/proc/self/autogroup; exec "$@"' sh`
+)
+
+// prioritizeServers gives a high priority to the running servers, and to those that start later.
+func (f *fixture) prioritizeServers(t *testing.T) {
+	t.Helper()
+	const script = `echo "$1" >/proc/"$2"/autogroup; mkdir -p "$0"; cat >"$0"/priority.conf; systemctl daemon-reload`
+	for _, node := range lab.NodeNames() {
+		_, err := f.ExecInput(t.Context(), node, strings.NewReader(priorityDropIn), "sh", "-ec", script,
+			"/etc/systemd/system/mariadb.service.d", highPriority, f.serverPID(t, node))
+		if err != nil {
+			t.Fatalf("raise the priority of the server, which needs a kernel with CONFIG_SCHED_AUTOGROUP: %v", err)
+		}
+	}
+}
