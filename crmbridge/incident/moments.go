@@ -74,6 +74,8 @@ func (r factLog) addCorrected(t timeline, f Fact) timeline {
 	switch {
 	case f.Assumed && !previous.Yes && previous.Source != FromCIB && !previous.At.IsZero():
 		return t // the CIB has not reported the failure, so Pacemaker has not repaired it
+	case f.Assumed && f.Yes && previous.Yes && previous.Late:
+		return t // only a probe shows whether a node has returned with its resources
 	case f.Yes && f.Late:
 		return r.addReturn(t, f, previous)
 	case f.Yes:
@@ -210,9 +212,9 @@ func (r factLog) tokenStop(node string, after, until time.Time) (stop Fact, foun
 // addReturn adds the fact f that a node returned with its resources, because it was only
 // disconnected. lost is the fact before f. If the other servers had excluded the node's server, the
 // server serves clients again when it is back in their component. Otherwise a short loss is
-// removed, because clients did not notice it.
+// removed, because clients did not notice it. The return of a node that is being fenced is left out.
 func (r factLog) addReturn(t timeline, f, lost Fact) timeline {
-	if lost.Yes {
+	if lost.Yes || r.bySubject[SubjectFencing].ofNode(f.Node).states(true, f.At) {
 		return t
 	}
 	for _, view := range r.exclusions {
