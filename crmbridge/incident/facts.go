@@ -38,7 +38,7 @@ func (g *group) eventFacts() []Fact {
 			}
 		case PeerSuspected: // the peer has agreed to the last view, so its silence began later
 			if view, found := lastView[e.Node]; found {
-				e.Silence = min(e.Silence, e.At.Wall.Sub(view)-time.Millisecond)
+				e.Silence = min(e.Silence, e.At.Wall.Sub(view)-time.Millisecond) // not at the same time
 			}
 		default:
 		}

@@ -70,14 +70,21 @@ const maxDetectionGap = 30 * time.Second
 
 // isDisconnected reports whether a record is that of a disconnected node: the node lost quorum
 // while its peers recorded its loss, and had not returned since then. If it was fenced before it lost
-// quorum, its record has no cause, and begins with the loss. Only the records of the peers show the
-// state of the service.
+// quorum, it has only recorded the same interruption as its peers, with the cause ServiceUnseen. Only
+// the records of the peers show the state of the service.
 func (r Record) isDisconnected(all []Record) bool {
-	maxGap, mayBe := map[CauseKind]time.Duration{QuorumGone: maxDetectionGap, ServiceUnseen: clockSlack}[r.Cause.Kind]
-	return mayBe && slices.ContainsFunc(all, func(o Record) bool {
-		losses := append([]Evidence{{At: o.Begin.At}}, o.Cause.Evidence...) // the node can be lost again
-		return o.Cause.isLossOf(r.Cause.Node) && slices.ContainsFunc(losses, func(loss Evidence) bool {
-			return loss.At.Sub(r.Begin.At).Abs() <= maxGap && !hasReturned(all, r.Cause.Node, loss.At, r.Begin.At)
+	return slices.ContainsFunc(all, func(peers Record) bool {
+		switch {
+		case !peers.Cause.isLossOf(r.Cause.Node):
+			return false
+		case r.Cause.Kind == ServiceUnseen:
+			return len(r.Interruptions) == 1 && slices.ContainsFunc(peers.Interruptions, func(i Interruption) bool {
+				return i.From.At.Sub(r.Interruptions[0].From.At).Abs() <= maxEstimateError
+			})
+		}
+		losses := append([]Evidence{{At: peers.Begin.At}}, peers.Cause.Evidence...) // the node can be lost again
+		return r.Cause.Kind == QuorumGone && slices.ContainsFunc(losses, func(loss Evidence) bool {
+			return loss.At.Sub(r.Begin.At).Abs() <= maxDetectionGap && !hasReturned(all, r.Cause.Node, loss.At, r.Begin.At)
 		})
 	})
 }
