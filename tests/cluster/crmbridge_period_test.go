@@ -48,6 +48,7 @@ func (f *fixture) compareLongScenarios(t *testing.T, c chaosDir, text *strings.B
 			}
 		}
 	})
+	fmt.Fprintf(text, "%s\n\n", priorityNote)
 	if err := report.Write(text, len(report.Disagreements)); err != nil {
 		t.Fatal(err)
 	}

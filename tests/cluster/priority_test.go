@@ -12,19 +12,23 @@ import (
 // In the lab, a node that boots takes processor time from the servers of the other nodes and from
 // the client. Then writes stall although the cluster has no failure, which cannot happen on separate
 // machines. A higher priority prevents this. It is the nice value of an autogroup, because that of a
-// process counts only within its session (sched(7), "The autogroup feature").
+// process counts only within its session. It has no effect if autogroups are disabled, or in a cgroup
+// of the cpu controller (sched(7), "The autogroup feature").
 const (
 	highPriority = "-12"
-	// priorityDropIn raises the priority of a server as soon as it has started.
+	// priorityDropIn raises the priority of a server as soon as it is ready for clients.
 	priorityDropIn = "[Service]\nExecStartPost=+/bin/sh -c 'echo " + highPriority + " >/proc/${MAINPID}/autogroup'\n"
-	// withHighPriority is a shell command that runs its arguments with a high priority.
-	withHighPriority = `setsid sh -ec 'echo ` + highPriority + ` >/proc/self/autogroup; exec "$@"' sh`
+	// withHighPriority is a shell command that runs its arguments with a high priority. They
+	// leave the process group of the test, but end with the test.
+	withHighPriority = `setsid setpriv --pdeathsig=TERM sh -ec 'echo ` + highPriority + ` >/proc/self/autogroup; exec "$@"' sh`
+	// priorityNote is for the results that were measured with these priorities.
+	priorityNote = "The running servers and the client had a higher priority than the rest of the lab."
 )
 
 // prioritizeServers gives a high priority to the running servers, and to those that start later.
 func (f *fixture) prioritizeServers(t *testing.T) {
 	t.Helper()
-	const script = `echo "$1" >/proc/"$2"/autogroup; mkdir -p "$0"; cat >"$0"/priority.conf; systemctl daemon-reload`
+	const script = `[ "$2" = 0 ] || echo "$1" >/proc/"$2"/autogroup; mkdir -p "$0"; cat >"$0"/priority.conf; systemctl daemon-reload`
 	for _, node := range lab.NodeNames() {
 		_, err := f.ExecInput(t.Context(), node, strings.NewReader(priorityDropIn), "sh", "-ec", script,
 			"/etc/systemd/system/mariadb.service.d", highPriority, f.serverPID(t, node))

@@ -40,9 +40,8 @@ func TestRandomFaults(t *testing.T) {
 		c.injectRandomFaults(t, f, duration, faults, rand.New(rand.NewPCG(seed, 0)), mark)
 	})
 	text := &strings.Builder{}
-	fmt.Fprintf(text, "%s\n\nRandom faults for %v, SEED=%d, without those that only clients notice: %s\n"+
-		"The running servers and the client had a higher priority than the rest of the lab.\n\n",
-		f.measuredWith(t), duration, seed, strings.Join(excluded, ", "))
+	fmt.Fprintf(text, "%s\n\nRandom faults for %v, SEED=%d, without those that only clients notice: %s\n%s\n\n",
+		f.measuredWith(t), duration, seed, strings.Join(excluded, ", "), priorityNote)
 	if err := report.Write(text, len(report.Disagreements)); err != nil {
 		t.Fatal(err)
 	}

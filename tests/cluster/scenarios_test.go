@@ -68,6 +68,7 @@ func (f *fixture) nodesByPosition(t *testing.T) []string {
 
 // lastSeqno returns the seqno of the last transaction of a stopped server. If the server crashed or
 // was killed during its shutdown, grastate.dat has the seqno -1, although the data may be the newest.
+// Then lastSeqno runs InnoDB's crash recovery.
 func (f *fixture) lastSeqno(t *testing.T, node string) int {
 	t.Helper()
 	text := strings.TrimSpace(f.run(t, node, "sed", "-n", "s/^seqno: *//p", grastateFile))
