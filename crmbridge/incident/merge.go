@@ -73,20 +73,23 @@ const maxDetectionGap = 30 * time.Second
 // quorum, it has only recorded the same interruption as its peers, with the cause ServiceUnseen. Only
 // the records of the peers show the state of the service.
 func (r Record) isDisconnected(all []Record) bool {
-	return slices.ContainsFunc(all, func(peers Record) bool {
-		switch {
-		case !peers.Cause.isLossOf(r.Cause.Node):
-			return false
-		case r.Cause.Kind == ServiceUnseen:
-			return len(r.Interruptions) == 1 && slices.ContainsFunc(peers.Interruptions, func(i Interruption) bool {
+	switch r.Cause.Kind {
+	case QuorumGone:
+		return slices.ContainsFunc(all, func(peers Record) bool {
+			losses := append([]Evidence{{At: peers.Begin.At}}, peers.Cause.Evidence...) // the node can be lost again
+			return peers.Cause.isLossOf(r.Cause.Node) && slices.ContainsFunc(losses, func(loss Evidence) bool {
+				return loss.At.Sub(r.Begin.At).Abs() <= maxDetectionGap && !hasReturned(all, r.Cause.Node, loss.At, r.Begin.At)
+			})
+		})
+	case ServiceUnseen:
+		return len(r.Interruptions) == 1 && slices.ContainsFunc(all, func(peers Record) bool {
+			return peers.Cause.isLossOf(r.Cause.Node) && slices.ContainsFunc(peers.Interruptions, func(i Interruption) bool {
 				return i.From.At.Sub(r.Interruptions[0].From.At).Abs() <= maxEstimateError
 			})
-		}
-		losses := append([]Evidence{{At: peers.Begin.At}}, peers.Cause.Evidence...) // the node can be lost again
-		return r.Cause.Kind == QuorumGone && slices.ContainsFunc(losses, func(loss Evidence) bool {
-			return loss.At.Sub(r.Begin.At).Abs() <= maxDetectionGap && !hasReturned(all, r.Cause.Node, loss.At, r.Begin.At)
 		})
-	})
+	default:
+		return false
+	}
 }
 
 // isLossOf reports whether the cause is that a node was lost or fenced.
