@@ -42,6 +42,9 @@ func TestBadInput(t *testing.T) {
 	standby, _ := fakeLabctl(t, `sed 's/standby="false"/standby="true"/' <<'END'
 `+healthy(t)+`
 END`)
+	monitoring, _ := fakeLabctl(t, `sed 's/<resource id="vip"/& pending="Monitoring"/' <<'END'
+`+healthy(t)+`
+END`)
 	campaign := func(lab, address string, more ...string) []string {
 		args := []string{"run", "planned-move", "--target", "lab", "--labctl", lab, "--address", address}
 		for _, n := range []string{"db1=127.0.0.1:11", "db2=127.0.0.1:12", "db3=127.0.0.1:13"} {
@@ -77,6 +80,7 @@ END`)
 		{"no node can be reached", campaign(failing, working), exitNoStart, "no node returned Pacemaker's status"},
 		{"an unhealthy cluster", campaign(standby, working), exitNoStart, "the cluster is not healthy: db1 is on standby"},
 		{"a campaign, --out is not writable", campaign(healthyLab, working, "--out", file), exitNoStart, "give --out a writable directory"},
+		{"a pending monitor is not the error", campaign(monitoring, working, "--out", file), exitNoStart, "give --out a writable directory"},
 		{"a campaign, --ledger is not writable", campaign(healthyLab, working, "--ledger", file+"/x"), exitNoStart, "give --ledger a file"},
 		{"watch, --out is not writable", []string{"watch", "--address", working, "--out", file}, exitUnmeasured, "give --out a writable directory"},
 		{"watch, an impossible objective", []string{"watch", "--address", working, "--objective", "101%"}, cli.ExitUsage, "--objective"},

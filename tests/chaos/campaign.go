@@ -215,7 +215,10 @@ func (c *campaign) checkCluster(ctx context.Context) error {
 	if err != nil {
 		return startError("could not start: %w: check that --target %s reaches the nodes", err, c.target.Name)
 	}
-	if why := status.Unclean(nodeNames(c.opt.nodes), c.opt.resource); len(why) > 0 {
+	// Each repetition waits for pending actions. They are usual right after another run, because
+	// Pacemaker starts the monitors again after a cleanup.
+	why := status.Unclean(nodeNames(c.opt.nodes), c.opt.resource)
+	if !slices.Equal(why, status.PendingActions()) {
 		return startError("could not start: the cluster is not healthy: %s", strings.Join(why, "; "))
 	}
 	return nil

@@ -178,6 +178,7 @@ func (s Status) Unclean(nodes []string, address string) []string {
 		}
 	}
 	why = append(why, s.uncleanResources(address)...)
+	why = append(why, s.PendingActions()...)
 	why = append(why, s.FailedActions()...)
 	for _, b := range s.Bans {
 		// Only constraints of pcs resource move and ban start with "cli-".
@@ -200,16 +201,32 @@ func (s Status) FailedActions() []string {
 	return failed
 }
 
+// PendingActions describes the actions on resources that have begun and not ended.
+func (s Status) PendingActions() []string {
+	var pending []string
+	for _, r := range s.allResources() {
+		if r.Pending != "" {
+			pending = append(pending, r.ID+": "+strings.ToLower(r.Pending))
+		}
+	}
+	return pending
+}
+
+// allResources returns the primitive resources and the instances of all clones.
+func (s Status) allResources() []resource {
+	all := slices.Clone(s.Resources)
+	for _, c := range s.Clones {
+		all = append(all, c.Resources...)
+	}
+	return all
+}
+
 // uncleanResources returns the reasons why resources are not healthy, for example because the
 // resource address does not exist.
 func (s Status) uncleanResources(address string) []string {
 	var why []string
 	found := false
-	all := slices.Clone(s.Resources)
-	for _, c := range s.Clones {
-		all = append(all, c.Resources...)
-	}
-	for _, r := range all {
+	for _, r := range s.allResources() {
 		found = found || r.ID == address
 		switch {
 		case !r.Managed:
@@ -218,8 +235,6 @@ func (s Status) uncleanResources(address string) []string {
 			why = append(why, r.ID+" has failed")
 		case !r.Active:
 			why = append(why, r.ID+" is not running")
-		case r.Pending != "":
-			why = append(why, r.ID+": "+strings.ToLower(r.Pending))
 		}
 	}
 	if !found {

@@ -30,6 +30,7 @@ func TestUnclean(t *testing.T) {
 		{"maintenance", `maintenance-mode="false"`, `maintenance-mode="true"`, "maintenance mode"},
 		{"not promoted", `role="Promoted"`, `role="Unpromoted"`, "not promoted on db"},
 		{"unmanaged", `managed="true"`, `managed="false"`, "not managed"},
+		{"a pending action", `<resource id="vip"`, `<resource pending="Monitoring" id="vip"`, "vip: monitoring"},
 		{"a failed action", "</pacemaker-result>", `<failures><failure op_key="galera_monitor_2000" node="db1" exitreason="stopped"/></failures></pacemaker-result>`, "galera_monitor_2000 failed on db1 (stopped)"},
 		{"left over from a move", "</pacemaker-result>", `<bans><ban id="cli-ban-vip-on-db1"/></bans></pacemaker-result>`, "cli-ban-vip-on-db1"},
 		{"an unknown resource", `id="vip"`, `id="ip"`, `the resource "vip" does not exist`},
