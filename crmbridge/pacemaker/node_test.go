@@ -223,8 +223,47 @@ func TestNodePacemakerRestarts(t *testing.T) {
 	follow(t, dial(t, ServiceCIB))
 }
 
+// TestNodeLargeCIB makes the CIB larger than a message. Pacemaker then compresses the patch, and
+// the answer to a query. The elements are few and large: the CIB manager needs seconds for thousands
+// of siblings, and pacemakerd kills a daemon that does not answer.
+func TestNodeLargeCIB(t *testing.T) {
+	cib, _ := follow(t, dial(t, ServiceCIB))
+	var large strings.Builder
+	large.WriteString(`<node_state id="holdfast-large" uname="holdfast-large">`)
+	const n = 200
+	for i := range n {
+		fmt.Fprintf(&large, `<lrm id="holdfast-large-%d" text="%01400d"/>`, i, i)
+	}
+	large.WriteString("</node_state>")
+	file := t.TempDir() + "/large.xml"
+	if err := os.WriteFile(file, []byte(large.String()), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	command(t, "cibadmin", "--create", "--scope", "status", "--xml-file", file)
+	t.Cleanup(func() {
+		cmd := exec.Command("cibadmin", "--delete", "--xml-text", `<node_state id="holdfast-large"/>`)
+		if out, err := cmd.CombinedOutput(); err != nil {
+			t.Errorf("remove the large state: %v\n%s", err, out)
+		}
+	})
+	for {
+		p, err := cib.Next(deadline(t, timeout))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := len(p.Diff.FindElements(".//lrm")); got >= n {
+			break
+		}
+	}
+	_, s := follow(t, dial(t, ServiceCIB))
+	if got := len(s.CIB.FindElements("./status/node_state[@id='holdfast-large']/lrm")); got != n {
+		t.Errorf("the CIB has %d of %d elements", got, n)
+	}
+}
+
 // TestNodeFencingAndMembership fences another node, and checks the events for the start and the end
-// of the fencing, the fencing history, and the membership without the node.
+// of the fencing, the fencing history, and the membership without the node. It is the last test,
+// because the node is still booting when it ends.
 func TestNodeFencingAndMembership(t *testing.T) {
 	ctx := deadline(t, timeout)
 	f, err := OpenFencer(ctx, dial(t, ServiceFencer))
@@ -280,42 +319,5 @@ func TestNodeFencingAndMembership(t *testing.T) {
 	}
 	if err := <-fenced; err != nil {
 		t.Errorf("stonith_admin: %v", err)
-	}
-}
-
-// TestNodeLargeCIB makes the CIB larger than a message. Pacemaker then compresses the patch, and
-// the answer to a query.
-func TestNodeLargeCIB(t *testing.T) {
-	cib, _ := follow(t, dial(t, ServiceCIB))
-	var large strings.Builder
-	large.WriteString(`<node_state id="holdfast-large" uname="holdfast-large">`)
-	const n = 3000
-	for i := range n {
-		fmt.Fprintf(&large, `<lrm id="holdfast-large-%d" text="%064d"/>`, i, i)
-	}
-	large.WriteString("</node_state>")
-	file := t.TempDir() + "/large.xml"
-	if err := os.WriteFile(file, []byte(large.String()), 0o644); err != nil {
-		t.Fatal(err)
-	}
-	command(t, "cibadmin", "--create", "--scope", "status", "--xml-file", file)
-	t.Cleanup(func() {
-		cmd := exec.Command("cibadmin", "--delete", "--xml-text", `<node_state id="holdfast-large"/>`)
-		if out, err := cmd.CombinedOutput(); err != nil {
-			t.Errorf("remove the large state: %v\n%s", err, out)
-		}
-	})
-	for {
-		p, err := cib.Next(deadline(t, timeout))
-		if err != nil {
-			t.Fatal(err)
-		}
-		if got := len(p.Diff.FindElements(".//lrm")); got >= n {
-			break
-		}
-	}
-	_, s := follow(t, dial(t, ServiceCIB))
-	if got := len(s.CIB.FindElements("./status/node_state[@id='holdfast-large']/lrm")); got != n {
-		t.Errorf("the CIB has %d of %d elements", got, n)
 	}
 }

@@ -3,6 +3,7 @@
 package cluster
 
 import (
+	"context"
 	"os/exec"
 	"path/filepath"
 	"slices"
@@ -43,8 +44,14 @@ func testSocketTransport(t *testing.T, f *fixture) {
 func (f *fixture) runPacemakerTest(t *testing.T, node, transport string, command ...string) {
 	t.Helper()
 	f.waitHealthy(t, node)
-	out := f.runWithTimeout(t, 3*defaultTimeout, node, command...)
+	ctx, cancel := context.WithTimeout(t.Context(), 3*defaultTimeout)
+	defer cancel()
+	out, err := f.Exec(ctx, node, command...)
 	t.Log(out)
+	if err != nil {
+		warnings := f.run(t, node, "journalctl", "--unit=pacemaker", "--unit=corosync", "--priority=warning", "--lines=20")
+		t.Fatalf("%v\nthe last warnings of Pacemaker and Corosync:\n%s", err, warnings)
+	}
 	if !strings.Contains(out, transport) {
 		t.Errorf("the output of the tests does not contain %q", transport)
 	}
