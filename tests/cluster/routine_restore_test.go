@@ -53,11 +53,11 @@ func (f *fixture) undoAllChanges(t *testing.T) {
 // undoScript is the shell script that runs the commands in undoFile.
 const undoScript = `[ ! -e ` + undoFile + ` ] || { tac ` + undoFile + ` | sh -x; rm ` + undoFile + `; systemctl daemon-reload; } 2>&1`
 
-// clusterSettings returns the timeouts in the environment, as settings of holdfast-cluster. A busy
+// clusterSettings returns the settings of holdfast-cluster in the environment. For example, a busy
 // machine needs longer timeouts than the default.
 func clusterSettings() map[string]string {
 	settings := map[string]string{}
-	for _, name := range []string{"TOKEN", "CONSENSUS", "LINK_TIMEOUT", "SUSPECT_TIMEOUT"} {
+	for _, name := range []string{"TOKEN", "CONSENSUS", "LINK_TIMEOUT", "SUSPECT_TIMEOUT", "GCACHE_SIZE"} {
 		if value := os.Getenv(name); value != "" {
 			settings[name] = value
 		}
