@@ -319,12 +319,16 @@ func (c *cluster) isChanging() bool {
 	return false
 }
 
+// isJoining reports whether a node is a member of Corosync, but has not yet joined the DC.
+func (c *cluster) isJoining(node string) bool {
+	return c.nodes[node].Member && c.nodes[node].Join != "member" && !c.leaving[node]
+}
+
 // isWaitingFor reports whether Pacemaker waits for a node, which is joining or must be fenced. This
 // can take days if an administrator must repair the node.
 func (c *cluster) isWaitingFor(node string) bool {
 	n, hasFencing := c.nodes[node], c.settings[Change{Name: "stonith-enabled"}] != "false"
-	isJoining := n.Member && n.Join != "member" && !c.leaving[node]
-	return isJoining || !n.Member && n.Expected == "member" && hasFencing
+	return c.isJoining(node) || !n.Member && n.Expected == "member" && hasFencing
 }
 
 // isFinished reports whether an incident is finished: the cluster is not changing and waits for no

@@ -79,11 +79,13 @@ func groupEvents(before *cluster, events []Event) (groups, unreported []*group) 
 }
 
 // addInitial applies an event with initial state, which was already true before the current
-// incident. It ignores a node state that the node recorded about itself, if a state of this node is
-// already known.
+// incident. If a state of the observer is already known, another one can only complete its join.
 func (g *grouper) addInitial(e Event) {
 	isOwn := e.Kind == NodeChanged && e.Node == e.Observer
 	if _, known := g.state.nodes[e.Observer]; known && isOwn {
+		if g.state.isJoining(e.Node) && e.State.Join == "member" {
+			g.state.apply(e) // a DC without quorum has kept this state, so no other event follows
+		}
 		return // it was a member before its Pacemaker ended, whatever it finds when it joins again
 	}
 	if g.current != nil {

@@ -40,6 +40,7 @@ var verbs = map[string]func(e *Event, words []string){
 	"offline":       nodeState(NodeState{true, false, "down", "down"}), // after a request to shut down
 	"down":          nodeState(NodeState{false, false, "down", "down"}),
 	"no-controller": nodeState(NodeState{true, false, "down", "member"}),
+	"not-joined":    nodeState(NodeState{true, true, "", "member"}),
 	"lost":          nodeState(NodeState{false, false, "down", "member"}),
 
 	// The state that the observer finds when it joins the cluster.
