@@ -59,6 +59,8 @@ func Describe(e Event) string {
 		return "the server on " + e.Node + " receives no messages from a peer"
 	case PeerConnected:
 		return "the server on " + e.Node + " connected to a Galera peer"
+	case DiskFull:
+		return "the server on " + e.Node + " could not write, because its disk is full"
 	case ServerHangs:
 		return fmt.Sprintf("the server on %s stopped answering clients", e.Node)
 	case LastWrite:

@@ -72,6 +72,8 @@ const (
 	PeerSuspected Kind = "peer-suspected"
 	// The server on Node connected to a Galera peer, which asks to join its component after Delay.
 	PeerConnected Kind = "peer-connected"
+	// A write of the server on Node failed, because its disk is full. It is repeated each second.
+	DiskFull Kind = "disk-full"
 	// The resource agent reports that the server on Node has not answered clients since At.
 	ServerHangs Kind = "server-hangs"
 	// The resource agent reports that the server process on Node ended, and last wrote to its disk

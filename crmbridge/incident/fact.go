@@ -18,6 +18,7 @@ const (
 	SubjectToken   Subject = "token"   // Corosync's token circulates; if not, a node is silent
 	SubjectFencing Subject = "fencing" // the node is being fenced
 	SubjectWrote   Subject = "wrote"   // last write of the server, whose process has ended
+	SubjectSpace   Subject = "space"   // the disk of the server on the node has space for a write
 	SubjectPeers   Subject = "heard"   // the server on the node receives messages from all its peers
 	SubjectMembers Subject = "members" // all peers of the server on the node are members of its component
 )

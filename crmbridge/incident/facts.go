@@ -163,6 +163,8 @@ func (c *cluster) completeFromSource(f *Fact, e Event) {
 		f.Subject, f.Abrupt = c.subjectOf(c.resourceOf(e)), !e.Unit.Job
 	case ServerHangs:
 		f.Subject, f.Late, f.Basis = SubjectServer, true, Estimated
+	case DiskFull:
+		f.Subject = SubjectSpace
 	case LastWrite:
 		f.Subject = SubjectWrote
 	case ViewChanged:

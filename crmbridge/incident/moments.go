@@ -94,8 +94,21 @@ func (r factLog) addCorrected(t timeline, f Fact) timeline {
 		f = r.correctLoss(f, previous)
 	case f.Late:
 		f = r.correctFailure(f, previous)
+	case f.Subject == SubjectAddress:
+		f = r.correctStop(f, previous)
 	}
 	return append(t, f)
+}
+
+// correctStop corrects the time of f, the stop of a floating IP, if writes had been failing on the
+// full disk of its node until then. previous is the fact before f about the same floating IP.
+func (r factLog) correctStop(f, previous Fact) Fact {
+	for _, full := range slices.Backward(r.bySubject[SubjectSpace].ofNode(f.Node)) {
+		if early := f.At.Sub(full.At); early > 0 && early <= clockSlack && full.At.After(previous.At) {
+			f.At, f.Basis, f.How = full.At, full.Basis, full.How
+		}
+	}
+	return f
 }
 
 // refutesReturn reports whether f shows that a node did not return with a running resource, as the fact

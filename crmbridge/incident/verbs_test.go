@@ -112,6 +112,7 @@ var verbs = map[string]func(e *Event, words []string){
 		setFields(DatabaseChanged, FromJournal)(e, w)
 		e.Change = Change{Before: "joined", Value: synced}
 	},
+	"disk-full":  setFields(DiskFull, FromJournal),
 	"hangs":      func(e *Event, w []string) { setAgentReport(e, ServerHangs, w) },
 	"last-write": func(e *Event, w []string) { setAgentReport(e, LastWrite, w) },
 	"attribute": func(e *Event, w []string) { // NAME NODE [VALUE]

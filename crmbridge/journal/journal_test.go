@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -340,6 +341,20 @@ func TestRuns(t *testing.T) {
 	newWriter(t, m, state)
 	if runs := m.log(t).Runs(now); len(runs) != 3 || runs[0].Crashed || !runs[1].Crashed || runs[2].Crashed {
 		t.Errorf("runs %v; want three, of which only the second one crashed", runs)
+	}
+}
+
+// TestEachKindHasMessageID reads the kinds of events from their declarations.
+func TestEachKindHasMessageID(t *testing.T) {
+	source, err := os.ReadFile("../incident/event.go")
+	kinds := regexp.MustCompile(` Kind += "(.+)"`).FindAllStringSubmatch(string(source), -1)
+	if len(kinds) == 0 {
+		t.Fatalf("found no kinds: %v", err)
+	}
+	for _, kind := range kinds {
+		if messageID(kind[1]) == "" {
+			t.Errorf("%s has no MESSAGE_ID", kind[1])
+		}
 	}
 }
 

@@ -32,6 +32,7 @@ type translator struct {
 	view          incident.View // the newest Galera view
 	peerSilence   time.Duration // how long a Galera peer has been silent when the server suspects it
 	joinDelay     time.Duration // how long after its connection a Galera peer asks to join
+	diskFullAt    time.Time     // of the newest event of the kind DiskFull
 	logPatterns   []logPattern
 	// reconnected lists the sources that have reconnected and not yet sent their current state.
 	// What differs in it from the last known state happened at an unknown time.

@@ -100,6 +100,11 @@ func logPatterns() []logPattern {
 			func(t *translator, _ []string) incident.Event {
 				return incident.Event{Kind: incident.PeerConnected, Node: t.node, Delay: t.joinDelay}
 			}},
+		// Error 28 is ENOSPC (storage/innobase/os/os0file.cc of MariaDB 10.11, os_file_set_size).
+		{"mariadbd", "InnoDB: preallocating ", regexp.MustCompile(`InnoDB: preallocating .* failed with error 28$`),
+			func(t *translator, _ []string) incident.Event {
+				return incident.Event{Kind: incident.DiskFull, Node: t.node}
+			}},
 		{"mariadbd", "WSREP: Server status change", regexp.MustCompile(`WSREP: Server status change (\w+) -> (\w)(\w+)`),
 			func(t *translator, found []string) incident.Event {
 				return incident.Event{Kind: incident.DatabaseChanged, Node: t.node,
@@ -150,7 +155,7 @@ func (t *translator) journalEntryEvents(o observation, l journalctl.Entry) []inc
 			continue
 		}
 		e := p.event(t, found)
-		if e.Kind == "" {
+		if e.Kind == "" || e.Kind == incident.DiskFull && t.repeatsDiskFull(l.At) {
 			return nil
 		}
 		e.At = t.localMoment(l.At, l.Monotonic)
@@ -158,6 +163,16 @@ func (t *translator) journalEntryEvents(o observation, l journalctl.Entry) []inc
 		return single(t.newEvent(o, e))
 	}
 	return nil
+}
+
+// repeatsDiskFull reports whether a full disk was reported less than a second before a time. If not,
+// it stores the time. The server logs each write that fails, which would be a storm of events.
+func (t *translator) repeatsDiskFull(at time.Time) bool {
+	if at.Sub(t.diskFullAt).Abs() < time.Second {
+		return true
+	}
+	t.diskFullAt = at
+	return false
 }
 
 // parseNumber parses digits; it returns 0 if the number is too large.

@@ -3,8 +3,10 @@ package observe
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"net/netip"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -32,6 +34,12 @@ type input struct {
 // logMessage returns a log message of a program, which was written at noon and arrives later.
 func logMessage(after time.Duration, program, message string) input {
 	return input{sourceJournal, after, journalctl.Entry{At: noon, Identifier: program, Message: message}}
+}
+
+// failedWrite returns the log message of a server that could not extend a file.
+func failedWrite(after time.Duration, err syscall.Errno) input {
+	message := fmt.Sprintf("2026-11-23 12:49:39 3880 [ERROR] InnoDB: preallocating 15728640 bytes for file ./app/items.ibd failed with error %d", err)
+	return input{sourceJournal, after, journalctl.Entry{At: noon.Add(after), Identifier: "mariadbd", Message: message}}
 }
 
 // translateAll returns the events of all inputs as text.
@@ -276,6 +284,9 @@ func TestEvents(t *testing.T) {
 			"12:00:00.000 journal  peer-suspected 550ms on db1 log", "12:00:00.000 journal  peer-connected after 50ms on db1 log",
 			"12:00:00.000 journal  view-changed on db1 log", "12:00:00.000 journal  view-changed applied on db1 log",
 		}},
+		{"a full disk is reported once a second", []input{
+			failedWrite(0, syscall.EIO), failedWrite(1*s, syscall.ENOSPC), failedWrite(3*s/2, syscall.ENOSPC), failedWrite(2*s, syscall.ENOSPC),
+		}, []string{"12:00:01.000 journal  disk-full on db1 log", "12:00:02.000 journal  disk-full on db1 log"}},
 		{"the silence of a peer is unknown if the suspect timeout is", []input{
 			logMessage(0, "mariadbd", "2026-11-23 12:49:40 0 [Note] WSREP: Passing config to GCS: evs.inactive_check_period = PT0.100S; evs.suspect_timeout = PT1M;"),
 			logMessage(0, "mariadbd", "2026-11-23 12:49:40 0 [Note] WSREP: evs::proto(17bc54a0-94b0, OPERATIONAL, view_id(REG,006b9bf6-a9c7,5)) suspecting node: 084885a5-a76a"),
