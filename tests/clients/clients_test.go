@@ -40,6 +40,7 @@ var faults = []struct {
 		p.stop()
 		time.AfterFunc(500*time.Millisecond, p.listen)
 	}},
+	{name: "the floating IP moves during the login", begin: (*proxy).resetLogins},
 	{name: "the node leaves the primary component", begin: func(p *proxy) { p.expect("INSERT", reaction{deny: 1047}) }},
 	{name: "conflict with another node", begin: func(p *proxy) { p.expect("COMMIT", reaction{deny: 1213}) }},
 	{name: "the disk is full", begin: func(p *proxy) { p.expect("INSERT", reaction{deny: 1114}) }},

@@ -28,6 +28,7 @@ type proxy struct {
 	mu       sync.Mutex
 	listener net.Listener
 	open     map[net.Conn]bool
+	resets   int // the number of the next connections that are reset after the greeting of the server
 	// react returns the reaction to a statement. A reaction other than the zero value clears it.
 	react func(statement string) reaction
 }
@@ -71,6 +72,16 @@ func (p *proxy) stop() {
 		conn.Close()
 	}
 	clear(p.open)
+}
+
+// resetLogins ends the open connections, and resets the next ones while the client logs in. It takes
+// several, because the reset can reach the client before or after its first write.
+func (p *proxy) resetLogins() {
+	p.stop()
+	p.mu.Lock()
+	p.resets = 6
+	p.mu.Unlock()
+	p.listen()
 }
 
 // expect sets the reaction to the next statement that starts with a word.
@@ -118,7 +129,15 @@ func (p *proxy) forward(client net.Conn) {
 	defer server.Close()
 	p.mu.Lock()
 	p.open[client] = true
+	p.resets--
+	isReset := p.resets >= 0
 	p.mu.Unlock()
+	if isReset {
+		greeting, _ := readPacket(server) // without it, the client is only reset earlier
+		_ = client.(*net.TCPConn).SetLinger(0)
+		_, _ = client.Write(greeting)
+		return
+	}
 	answers := &gate{to: client}
 	go func() {
 		_, _ = io.Copy(answers, server)

@@ -9,6 +9,7 @@ import (
 	"math/rand/v2"
 	"net"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/go-sql-driver/mysql"
@@ -95,6 +96,8 @@ func isLost(err error) bool {
 	if errors.As(err, &server) {
 		return slices.Contains([]uint16{1053, 1158, 1159, 1160, 1161, 1180, 1927}, server.Number)
 	}
+	// The driver does not export its error for a login or a COMMIT that it could not send.
+	isNotSent := strings.HasSuffix(err.Error(), "bad connection")
 	var network net.Error
-	return errors.Is(err, mysql.ErrInvalidConn) || errors.Is(err, driver.ErrBadConn) || errors.As(err, &network)
+	return isNotSent || errors.Is(err, mysql.ErrInvalidConn) || errors.Is(err, driver.ErrBadConn) || errors.As(err, &network)
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"strings"
 	"syscall"
 
 	"github.com/go-sql-driver/mysql"
@@ -154,8 +155,9 @@ func isTimeout(err error) bool {
 
 // isLost reports whether the connection was lost. The driver returns ErrInvalidConn for most socket errors.
 func isLost(err error) bool {
+	isNotSent := strings.HasSuffix(err.Error(), "bad connection") // the driver does not export this error
 	var network *net.OpError
-	return errors.Is(err, mysql.ErrInvalidConn) || errors.Is(err, driver.ErrBadConn) || errors.As(err, &network)
+	return isNotSent || errors.Is(err, mysql.ErrInvalidConn) || errors.Is(err, driver.ErrBadConn) || errors.As(err, &network)
 }
 
 // Advice returns a hint for an error that prevents the start of a run. For an unknown error, the

@@ -30,6 +30,7 @@ func TestClassifyConnect(t *testing.T) {
 		{dialError(syscall.ETIMEDOUT), ConnectTimeout},
 		{fmt.Errorf("dial: %w", context.DeadlineExceeded), ConnectTimeout},
 		{mysql.ErrInvalidConn, ConnectLost},
+		{errors.New("bad connection"), ConnectLost},
 		{dialError(syscall.ECONNRESET), ConnectLost},
 		{&mysql.MySQLError{Number: 1040}, "too many connections (1040)"},
 		{&mysql.MySQLError{Number: 1045}, "access denied (1045)"},
