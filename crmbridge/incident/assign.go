@@ -215,7 +215,7 @@ func (c eventCause) hasSign(e, end Event) bool {
 	case TransitionBegun: // each DC numbers its transitions from 0, so the number alone is not enough
 		isSame := c.event.Op.Key != "" && c.event.Op.Transition == e.Transition.Number
 		return c.kind == ClusterDecision && isSame && late >= 0 && late <= maxReaction
-	case DiskFull:
+	case DiskFull: // the agent notices a full disk within clockSlack
 	case ProbeBad:
 		limit = maxReaction
 	case PeerSuspected, ViewChanged:
