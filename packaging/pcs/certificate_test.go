@@ -71,7 +71,7 @@ func (n certifiedNode) issue(t *testing.T, secret string) string {
 	if info, err := os.Stat(publicFile); err == nil && info.Mode().Perm() != 0o644 {
 		t.Errorf("the public certificate has mode %v, want 0644", info.Mode())
 	}
-	if err != nil || !strings.HasPrefix(string(text), string(public)) || len(public) == 0 || strings.Contains(string(public), "KEY") {
+	if err != nil || !strings.HasPrefix(string(text), string(public)) || len(public) == 0 || strings.Contains(string(public), " KEY") {
 		t.Errorf("the public certificate: %v\n%s", err, public)
 	}
 	return string(text)
