@@ -44,6 +44,7 @@ func (c *backgroundClient) summarize(begin time.Time) (ledgerSummary, error) {
 // measurePlannedMove moves the floating IP to another node and back, and stores how long this
 // interrupts the client. checkInterruption compares other interruptions with this time. So it switches
 // hand_over off meanwhile: otherwise the old node serves the client until the client uses the new one.
+// Afterwards, the floating IP can be on any node (see setHandOver).
 func (f *fixture) measurePlannedMove(t *testing.T) {
 	t.Helper()
 	f.setHandOver(t, 0)

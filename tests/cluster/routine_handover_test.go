@@ -42,7 +42,7 @@ type steadyResult struct {
 }
 
 // setHandOver sets the parameter hand_over of the floating IP, as HAND_OVER in the settings of
-// holdfast-cluster does.
+// holdfast-cluster does. Pacemaker restarts the resource, and may start it on another node.
 func (f *fixture) setHandOver(t *testing.T, handOver time.Duration) {
 	t.Helper()
 	f.run(t, "db1", "pcs", "resource", "update", "vip", fmt.Sprintf("hand_over=%d", int(handOver.Seconds())))

@@ -206,9 +206,9 @@ func testRemoveNode(t *testing.T, f *fixture) {
 // testReplaceNode replaces the machine of a node by a new one with empty disks. That is never db1,
 // which has files for the other cases.
 func testReplaceNode(t *testing.T, f *fixture) {
+	f.measurePlannedMove(t)
 	_, others := f.holder(t)
 	lost, witness := others[1], others[0]
-	f.measurePlannedMove(t)
 	before := f.serverStartIDs(t)
 	if err := f.CreateMachine(t.Context(), lost); err != nil {
 		t.Fatal(err)

@@ -78,9 +78,9 @@ func upgradesGuide(t *testing.T) []commandBlock {
 func (f *fixture) runRollingGuide(t *testing.T, block int) {
 	t.Helper()
 	guide := upgradesGuide(t)
-	holder, others := f.holder(t)
 	f.requireHandOver(t)
 	f.measurePlannedMove(t)
+	holder, others := f.holder(t)
 	clients := f.startSteadyClients(t, "job", "pool")
 	begin := time.Now()
 	if err := f.runOnAllNodes(t.Context(), "sh", "-ec", guide[block].commands); err != nil {
