@@ -54,7 +54,8 @@ func TestCrmbridgeUnderLoad(t *testing.T) {
 	last := f.countEvents(t, suspended)
 	_, before := f.memoryUsage(t)
 	begin := time.Now()
-	load := exec.CommandContext(t.Context(), f.labctl, "--state", f.State(), "exec", "db1", "--", pacemakerTest, "-test.v", "-test.timeout=60m", "-test.run", "^TestStormOfDiffs$")
+	// Pacemaker needs up to 0.3 s for each change on a busy machine.
+	load := exec.CommandContext(t.Context(), f.labctl, "--state", f.State(), "exec", "db1", "--", pacemakerTest, "-test.v", "-test.timeout=2h", "-test.run", "^TestStormOfDiffs$")
 	var out strings.Builder
 	load.Stdout, load.Stderr = &out, &out
 	if err := load.Start(); err != nil {
