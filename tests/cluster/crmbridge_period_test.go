@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -86,15 +85,16 @@ func interruptTwice(t *testing.T, f *fixture) {
 	f.waitHealthy(t, others[0])
 }
 
-// fenceRepeatedly kills Corosync on a node three times, each time as soon as the node is online. So
-// the node is fenced each time.
+// fenceRepeatedly kills Corosync on a node three times, each time as soon as the node has joined
+// the cluster. So the node is fenced each time. Pacemaker does not fence a node that is lost while it
+// is still pending, because such a node has no resources.
 func fenceRepeatedly(t *testing.T, f *fixture) {
 	victim, others := f.holder(t)
-	online := func(s clusterStatus) bool { return slices.Contains(s.Online(), victim) }
+	joined := func(s clusterStatus) bool { return s.hasJoined(victim) }
 	for range 3 {
-		f.waitStatus(t, others[0], victim+" online", online)
+		f.waitStatus(t, others[0], victim+" to join", joined)
 		f.run(t, victim, "systemctl", "kill", "--kill-whom=main", "--signal=KILL", "corosync.service")
-		f.waitStatus(t, others[0], "the loss of "+victim, func(s clusterStatus) bool { return !online(s) })
+		f.waitStatus(t, others[0], "the loss of "+victim, func(s clusterStatus) bool { return !joined(s) })
 	}
 	f.waitHealthy(t, others[0])
 }
