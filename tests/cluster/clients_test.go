@@ -60,7 +60,7 @@ func TestClients(t *testing.T) {
 	}
 	f := startLab(t)
 	f.setHandOver(t, clientsHandOver)
-	if err := newChaosDir(t, f).injectFaults(t, f, strings.Join(faults, " ")+options+" --out "+dir); err != nil {
+	if err := newChaosDir(t, f).injectFaults(t, f, "chaos run "+strings.Join(faults, " ")+options+" --out "+dir); err != nil {
 		t.Errorf("chaos ended with %v", err)
 	}
 	all, err := result.ReadRepetitions(dir, "*")

@@ -26,11 +26,10 @@ const (
 // TestCrmbridgeAgainstChaos compares the records of crmbridge with the measurements of chaos. It
 // fails for wrong records, but not for differences of times.
 func TestCrmbridgeAgainstChaos(t *testing.T) {
-	f := startLab(t)
-	f.installCrmbridge(t)
+	f := startComparisonLab(t)
 	c := newChaosDir(t, f)
 	var text strings.Builder
-	text.WriteString(f.measuredWith(t) + "\n\n")
+	text.WriteString(f.measuredWith(t) + "\n" + comparisonNote + "\n\n")
 	t.Run("every fault", func(t *testing.T) { f.compareFaults(t, c, &text) })
 	t.Run("long scenarios", func(t *testing.T) { f.compareLongScenarios(t, c, &text) })
 	t.Logf("\n%s", text.String())
@@ -69,7 +68,7 @@ func saveResult(t *testing.T, file, text string) {
 // compareFaults injects each fault of chaos once, and writes the comparison with the records to
 // text. The test fails for each wrong record.
 func (f *fixture) compareFaults(t *testing.T, c chaosDir, text *strings.Builder) {
-	if err := c.injectFaults(t, f, "all --out campaign"); err != nil {
+	if err := c.injectFaults(t, f, withHighPriority+" chaos run all --out campaign"); err != nil {
 		t.Logf("chaos ended with %v", err) // this test does not check the agents
 	}
 	dir := filepath.Join(c.path, "campaign")
@@ -92,11 +91,11 @@ func (f *fixture) compareFaults(t *testing.T, c chaosDir, text *strings.Builder)
 	}
 }
 
-// injectFaults runs "chaos run" on the lab and logs its output. arguments are the names of faults,
-// and further options. It returns the error of chaos.
-func (c chaosDir) injectFaults(t *testing.T, f *fixture, arguments string) error {
+// injectFaults runs a "chaos run" command and logs its output. It adds the options for the lab to the
+// command. It returns the error of chaos.
+func (c chaosDir) injectFaults(t *testing.T, f *fixture, command string) error {
 	t.Helper()
-	command := "chaos run " + arguments + targetOptions + " --password-file password --target lab --labctl ./labctl --undo-file undo.json"
+	command = "exec " + command + targetOptions + " --password-file password --target lab --labctl ./labctl --undo-file undo.json"
 	out, err := c.command(t.Context(), f, command).CombinedOutput()
 	t.Logf("%s", out)
 	return err

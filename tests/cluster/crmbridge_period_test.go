@@ -47,7 +47,6 @@ func (f *fixture) compareLongScenarios(t *testing.T, c chaosDir, text *strings.B
 			}
 		}
 	})
-	fmt.Fprintf(text, "%s\n\n", priorityNote)
 	if err := report.Write(text, len(report.Disagreements)); err != nil {
 		t.Fatal(err)
 	}
@@ -121,7 +120,6 @@ func failAllServers(t *testing.T, f *fixture) {
 func (f *fixture) comparePeriod(t *testing.T, c chaosDir, dir string, inject func(mark func(fault string))) period.Report {
 	t.Helper()
 	var faults []period.Fault
-	f.prioritizeServers(t)
 	stop := c.startChaosWatch(t, f)
 	inject(func(fault string) { faults = append(faults, period.Fault{Name: fault, At: time.Now()}) })
 	measured := stop()

@@ -21,9 +21,29 @@ const (
 	// withHighPriority is a shell command that runs its arguments with a high priority. They
 	// leave the process group of the test, but end with the test.
 	withHighPriority = `setsid setpriv --pdeathsig=TERM sh -ec 'echo ` + highPriority + ` >/proc/self/autogroup; exec "$@"' sh`
-	// priorityNote is for the results that were measured with these priorities.
-	priorityNote = "The running servers and the client had a higher priority than the rest of the lab."
 )
+
+// smallGCache is a value for GCACHE_SIZE. A server that starts rewrites the used part of
+// its gcache, and the kernel writes it to the disk half a minute later, or when the server stops.
+// All nodes of the lab share one disk, so the commits of the other servers wait for this: 130 ms
+// and more for a full cache of the default size. That cannot happen on separate machines.
+const smallGCache = "16M"
+
+// comparisonNote is for the results that were measured on a lab from startComparisonLab.
+const comparisonNote = "The running servers and the client had a higher priority than the rest of the lab. " +
+	"The servers had GCACHE_SIZE=" + smallGCache + "."
+
+// startComparisonLab starts a lab with crmbridge, whose nodes delay each other as little as possible.
+// Such a delay is an interruption for a client, but crmbridge has no event for it. The caller starts
+// the client with withHighPriority.
+func startComparisonLab(t *testing.T) *fixture {
+	t.Helper()
+	t.Setenv("GCACHE_SIZE", smallGCache)
+	f := startLab(t)
+	f.installCrmbridge(t)
+	f.prioritizeServers(t)
+	return f
+}
 
 // prioritizeServers gives a high priority to the running servers, and to those that start later.
 func (f *fixture) prioritizeServers(t *testing.T) {

@@ -16,12 +16,6 @@ import (
 	"holdfast/tests/crosscheck/campaign"
 )
 
-// smallGCache is the GCACHE_SIZE for random faults. A server that starts rewrites the used part of
-// its gcache, and the kernel writes it to the disk half a minute later, or when the server stops.
-// All nodes of the lab share one disk, so the commits of the other servers wait for this: 130 ms
-// and more for a full cache of the default size. That cannot happen on separate machines.
-const smallGCache = "16M"
-
 // TestRandomFaults injects one random fault after another, each into a healthy cluster, and
 // compares the interruptions that crmbridge recorded with those that chaos watch measured. The
 // environment variable DURATION is the time to inject faults, an hour by default. SEED repeats the
@@ -39,9 +33,7 @@ func TestRandomFaults(t *testing.T) {
 	faults := fault.Names(fault.Catalogue())
 	excluded := slices.DeleteFunc(slices.Clone(faults), func(name string) bool { return !campaign.OnlyClientsNotice(name) })
 	faults = slices.DeleteFunc(faults, campaign.OnlyClientsNotice)
-	t.Setenv("GCACHE_SIZE", smallGCache)
-	f := startLab(t)
-	f.installCrmbridge(t)
+	f := startComparisonLab(t)
 	c := newChaosDir(t, f)
 	report := f.comparePeriod(t, c, "../../build/random-faults", func(mark func(string)) {
 		c.injectRandomFaults(t, f, duration, faults, rand.New(rand.NewPCG(seed, 0)), mark)
@@ -49,7 +41,7 @@ func TestRandomFaults(t *testing.T) {
 	text := &strings.Builder{}
 	fmt.Fprintf(text, "%s\n\nRandom faults for %v, SEED=%d, without those that only clients notice: %s\n",
 		f.measuredWith(t), duration, seed, strings.Join(excluded, ", "))
-	fmt.Fprintf(text, "%s The servers had GCACHE_SIZE=%s.\n\n", priorityNote, smallGCache)
+	text.WriteString(comparisonNote + "\n\n")
 	if err := report.Write(text, len(report.Disagreements)); err != nil {
 		t.Fatal(err)
 	}
@@ -79,7 +71,7 @@ func (c chaosDir) injectRandomFaults(t *testing.T, f *fixture, duration time.Dur
 	for begin := time.Now(); time.Since(begin) < duration; {
 		name := faults[random.IntN(len(faults))]
 		mark(name)
-		err := c.injectFaults(t, f, name+options)
+		err := c.injectFaults(t, f, "chaos run "+name+options)
 		if err == nil {
 			continue
 		}
