@@ -20,8 +20,12 @@ import (
 // promotion scores, Pacemaker then demotes all instances. So KeepStatus writes all attributes again.
 //
 // If a probe finds a promoted instance, Pacemaker also records it as a failure, without the digest that
-// a reload needs (build_operation_update in daemons/controld/controld_execd.c of 2.1.5, the same in 3.0).
+// a reload needs (build_operation_update in daemons/controld/controld_execd.c of 2.1.5; 3.0 does the same).
 // The next change of a parameter would then restart all instances. So KeepStatus deletes this record.
+//
+// It asks the controller to do that, which otherwise restores the record at each election of a DC. Pacemaker
+// 3.0 starts an election for each pcs resource update, and also for a deletion with cibadmin. The controller
+// resets the failcount as well; no failure is lost, because a later one would have replaced the record.
 func (c *Cluster) KeepStatus(ctx context.Context, node, resource string) error {
 	conn, err := dialCIB(ctx)
 	if err != nil {
@@ -88,8 +92,7 @@ func (c *Cluster) repairStatus(ctx context.Context, node, resource string) {
 	for range restoreAttempts {
 		if root, err := readCIB(ctx); err == nil {
 			if root.FindElement(probe) != nil {
-				// After an error, the next monitor tries again.
-				_, _ = c.run(ctx, "cibadmin", "--delete", "--xpath", probe)
+				_ = c.ClearFailure(ctx, node, resource) // after an error, the next monitor tries again
 			}
 			if transientAttributes(root)[node][score] != "" {
 				return
