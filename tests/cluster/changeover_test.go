@@ -32,26 +32,29 @@ func testChangeOver(t *testing.T, f *fixture) {
 	before := f.readPIDFiles(t)
 	holder := f.waitHealthy(t, "db1").Running("vip")[0]
 
-	guide := readGuideBlocks(t, "change-over.md", 6)
+	guide := readGuideBlocks(t, "change-over.md", 7)
 	for _, node := range lab.NodeNames() {
 		f.run(t, node, "sh", "-ec", guide[0].commands)
 	}
+	// Replace the agents, restore the heartbeat agents, and end the maintenance mode.
+	f.run(t, "db1", "sh", "-ec", guide[1].commands+guide[3].commands+guide[4].commands)
+	f.checkUndisturbed(t, "after the heartbeat agents were restored", before, holder)
+	f.checkGaleraAgent(t, "ocf:heartbeat:galera")
+
 	// Replace the agents, check the status, and end the maintenance mode. chaos writes during the
 	// first and the last of these steps.
-	f.run(t, "db1", "sh", "-c", "cat > /root/exchange <<'END'\n"+guide[1].commands+"END\ncat > /root/takeover <<'END'\n"+guide[3].commands+"END")
+	f.run(t, "db1", "sh", "-c", "cat > /root/exchange <<'END'\n"+guide[1].commands+"END\ncat > /root/takeover <<'END'\n"+guide[4].commands+"END")
 	f.writeDuringFault(t, f.labctl, "--state", f.State(), "exec", "db1", "--", "sh", "-ec", ". /root/exchange")
 	f.checkUndisturbed(t, "after the agents were replaced", before, holder)
 	if text := f.run(t, "db1", "sh", "-ec", guide[2].commands); !strings.Contains(text, "ocf:holdfast:IPaddr2") || !strings.Contains(text, "Promoted") {
 		t.Errorf("pcs status does not show promoted servers with the new agents:\n%s", text)
 	}
-	if text := f.run(t, "db1", "crm_mon", "-1", "--output-as=xml"); strings.Count(text, `resource_agent="ocf:holdfast:galera"`) != 3 {
-		t.Errorf("the new agent does not control all servers:\n%s", text)
-	}
+	f.checkGaleraAgent(t, "ocf:holdfast:galera")
 	v := f.writeDuringFault(t, f.labctl, "--state", f.State(), "exec", "db1", "--", "sh", "-ec", ". /root/takeover")
 	t.Logf("longest interruption at the end of the maintenance mode: %.3f s", v.Interruption.Seconds)
 	f.checkUndisturbed(t, "after the end of the maintenance mode", before, holder)
 
-	f.runWithTimeout(t, 2*defaultTimeout, "db1", "sh", "-ec", guide[4].commands)
+	f.runWithTimeout(t, 2*defaultTimeout, "db1", "sh", "-ec", guide[5].commands)
 	f.waitHealthy(t, "db1")
 	f.waitSynced(t)
 	for _, node := range lab.NodeNames() {
@@ -60,7 +63,7 @@ func testChangeOver(t *testing.T, f *fixture) {
 		}
 	}
 
-	f.run(t, "db1", "sh", "-ec", guide[5].commands)
+	f.run(t, "db1", "sh", "-ec", guide[6].commands)
 	f.waitHealthy(t, "db1")
 	cib := f.run(t, "db1", "cibadmin", "--query")
 	for _, want := range []string{`score="1000"`, `attribute="galera-unfit"`} {
@@ -72,6 +75,14 @@ func testChangeOver(t *testing.T, f *fixture) {
 		t.Errorf("%d monitors have an interval of 1s, want 2: of the promoted server and of the floating IP:\n%s", n, cib)
 	}
 	f.checkNoFailedActions(t)
+}
+
+// checkGaleraAgent fails the test unless this agent controls all three servers.
+func (f *fixture) checkGaleraAgent(t *testing.T, agent string) {
+	t.Helper()
+	if text := f.run(t, "db1", "crm_mon", "-1", "--output-as=xml"); strings.Count(text, `resource_agent="`+agent+`"`) != 3 {
+		t.Errorf("%s does not control all servers:\n%s", agent, text)
+	}
 }
 
 // useHeartbeatAgents replaces the agents of the healthy cluster by Debian's heartbeat agents, with
