@@ -24,6 +24,8 @@ import (
 func testChaos(t *testing.T) {
 	f := startTrixieLab(t)
 	c := newChaosDir(t, f)
+	// Unlike 2.1.5, Pacemaker 3.0 elects a DC after many changes of the CIB.
+	t.Run("probe of promoted servers", func(t *testing.T) { testProbeOfPromotedServers(t, f) })
 	for _, test := range []struct {
 		name string
 		run  func(*testing.T, *fixture, chaosDir)

@@ -4,9 +4,11 @@ package cluster
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"holdfast/tests/lab"
 )
@@ -149,9 +151,7 @@ func testRestoredBackup(t *testing.T, f *fixture, holder, other string) {
 // Neither may restart a server, even if Pacemaker has not started it but found it running.
 func testChangedParameters(t *testing.T, f *fixture, _, _ string) {
 	before := f.serverStartIDs(t)
-	f.run(t, "db1", "pcs", "resource", "refresh", "galera")
-	f.run(t, "db1", "crm_resource", "--wait", "--timeout", "200")
-	f.waitNoFailedProbe(t)
+	testProbeOfPromotedServers(t, f)
 	f.run(t, "db1", "pcs", "resource", "update", "galera", "wsrep_cluster_address=gcomm://db1,db2,db3,db4")
 	f.run(t, "db1", "crm_resource", "--wait", "--timeout", "200")
 	f.waitHealthy(t, "db1")
@@ -163,6 +163,54 @@ func testChangedParameters(t *testing.T, f *fixture, _, _ string) {
 	f.run(t, "db1", "pcs", "resource", "update", "galera", "two_node_mode=")
 	f.run(t, "db1", "crm_resource", "--wait", "--timeout", "200")
 	f.checkServersNotRestarted(t, "after the invalid parameter was corrected", before)
+}
+
+// testProbeOfPromotedServers lets Pacemaker probe the promoted servers. The agents must delete the records
+// of these probes without starting the election of a DC, during which Pacemaker reacts to no failure. A
+// change of a parameter, for which Pacemaker 3.0 elects a DC, must neither restore them nor restart a server.
+func testProbeOfPromotedServers(t *testing.T, f *fixture) {
+	before := f.serverStartIDs(t)
+	f.run(t, "db1", "crm_resource", "--wait", "--timeout", "200")
+	since := fmt.Sprintf("--since=@%.6f", float64(time.Now().UnixMicro())/1e6)
+	f.run(t, "db1", "pcs", "resource", "refresh", "galera")
+	f.run(t, "db1", "crm_resource", "--wait", "--timeout", "200")
+	f.waitHealthy(t, "db1")
+	f.waitNoFailedProbe(t)
+	for _, node := range lab.NodeNames() {
+		log := f.run(t, node, "journalctl", "--identifier=pacemaker-controld", since)
+		if !strings.Contains(strings.ToLower(log), "result of probe operation for galera on "+node+": promoted") {
+			t.Errorf("no probe has found the server on %s promoted:\n%s", node, log)
+		}
+		if strings.Contains(log, "-> S_ELECTION") || strings.Contains(log, "-> S_PENDING") {
+			t.Errorf("%s has taken part in the election of a DC:\n%s", node, log)
+		}
+	}
+
+	// The log has all changes of the CIB, also a record that the agent deletes again at once.
+	countRecords := func() string {
+		return f.run(t, "db1", "grep", "--count", `++.*id="galera_last_failure_0"`, "/var/log/pacemaker/pacemaker.log")
+	}
+	records := countRecords()
+	for _, parameter := range []string{"two_node_mode=false", "two_node_mode="} {
+		f.run(t, "db1", "pcs", "resource", "update", "galera", parameter)
+		f.run(t, "db1", "crm_resource", "--wait", "--timeout", "200")
+		f.waitControllerIdle(t)
+	}
+	if countRecords() != records {
+		t.Error("the record of a probe has returned after a change of a parameter")
+	}
+	f.waitHealthy(t, "db1")
+	f.checkServersNotRestarted(t, "after a probe and a change of a parameter", before)
+}
+
+// waitControllerIdle waits until the DC has finished its transition. Unlike crm_resource --wait of
+// Pacemaker 3.0, it also returns if the first result of a monitor was OCF_DEGRADED.
+func (f *fixture) waitControllerIdle(t *testing.T) {
+	t.Helper()
+	waitUntil(t, defaultTimeout, "an idle DC", func(ctx context.Context) (string, bool) {
+		out, err := f.Exec(ctx, "db1", "sh", "-c", `crmadmin --quiet --status "$(crmadmin --quiet --dc_lookup)" 2>&1`)
+		return out, err == nil && strings.TrimSpace(out) == "S_IDLE"
+	})
 }
 
 // waitNoFailedProbe waits until no probe is recorded as a failure of the resource galera. Such a record
