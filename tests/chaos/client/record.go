@@ -42,7 +42,8 @@ type EvaluationSettings struct {
 }
 
 // Interruptions returns the interruptions of the client: the times of at least settings.Threshold
-// without an acknowledged attempt.
+// without an acknowledged attempt. A gap must also last two intervals of the client. Otherwise
+// every pause between two attempts of a slow client would count.
 func (r *Record) Interruptions(settings EvaluationSettings) outage.Figures {
 	seen := outage.Observation{Fault: settings.Injected, End: settings.End}
 	for _, a := range r.attempts {
@@ -50,7 +51,7 @@ func (r *Record) Interruptions(settings EvaluationSettings) outage.Figures {
 			seen.Answers = append(seen.Answers, outage.Answer{Intended: a.Intended, At: a.Done, Node: a.Answer.Node})
 		}
 	}
-	return outage.Measure(seen, settings.Threshold)
+	return outage.Measure(seen, max(settings.Threshold, 2*r.Client.Interval))
 }
 
 // Result returns the client's part of the result of a fault.

@@ -70,6 +70,17 @@ func TestResult(t *testing.T) {
 	}
 }
 
+func TestClientThatWritesLessOftenThanTheThreshold(t *testing.T) {
+	r := &client.Record{Client: client.Client{Kind: client.Direct, Interval: time.Second}}
+	for _, second := range []time.Duration{0, 1, 2, 6, 7, 8} {
+		r.Add(attempt(second*time.Second, 4*ms, ledger.Acknowledged))
+	}
+	c := r.Result(client.EvaluationSettings{End: 8900 * ms, Threshold: 300 * ms, Deadline: 250 * ms})
+	if want := []result.Gap{{From: 2004, To: 6004}}; !slices.Equal(c.Gaps, want) || c.Open {
+		t.Errorf("gaps %v, open %v; want %v, not open", c.Gaps, c.Open, want)
+	}
+}
+
 func TestLatencyCountsFromTheIntendedStart(t *testing.T) {
 	r := &client.Record{Client: client.Client{Kind: client.NewConnection}}
 	late := attempt(0, 0, ledger.Acknowledged)
