@@ -44,3 +44,19 @@ func TestInvalidParameterOfRunningServer(t *testing.T) {
 		t.Errorf("pcs status does not show the full disk, which is more urgent: %s %s", code, reason)
 	}
 }
+
+// If the first result of a monitor were OCF_DEGRADED, the monitor would stay pending in the CIB.
+func TestPendingMonitorIsNotDegraded(t *testing.T) {
+	s := newSimulation(t)
+	s.runPacemaker()
+	n := s.node("db1")
+	n.freeSpace, n.monitorPending = 1<<20, true
+	if code, reason := s.runAction("db1", "monitor", inPromotedRole); code != ocf.RunningPromoted || reason != "" {
+		t.Errorf("the first monitor: %s %s, want no reason", code, reason)
+	}
+	n.monitorPending = false
+	s.runPromotedMonitor("db1")
+	if !strings.Contains(n.statusMessage, "is full") {
+		t.Errorf("after the second monitor, pcs status shows %q, want the full disk", n.statusMessage)
+	}
+}

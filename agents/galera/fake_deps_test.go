@@ -206,6 +206,11 @@ func (f *fakeCluster) ClearFailure(_ context.Context, node, _ string) error {
 	return nil
 }
 
+// IsMonitorPending returns monitorPending of the node.
+func (f *fakeCluster) IsMonitorPending(_ context.Context, node, _ string, _ time.Duration) bool {
+	return f.s.node(node).monitorPending
+}
+
 // fakeFiles are the files of the node n.
 type fakeFiles struct {
 	s          *simulation

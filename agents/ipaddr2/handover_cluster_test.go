@@ -58,6 +58,11 @@ func (n *handOverNode) CheckPrimary() error {
 // IsWanted always returns true.
 func (n *handOverNode) IsWanted(context.Context, string, string) (bool, error) { return true, nil }
 
+// IsMonitorPending always returns false.
+func (n *handOverNode) IsMonitorPending(context.Context, string, string, time.Duration) bool {
+	return false
+}
+
 // CheckPlannedMove returns no error, so each stop is a planned move.
 func (n *handOverNode) CheckPlannedMove(context.Context, string, string) error { return nil }
 

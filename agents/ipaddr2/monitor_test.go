@@ -14,16 +14,36 @@ import (
 	"holdfast/ocf"
 )
 
-// fakeCluster is a Pacemaker with a fixed answer to IsWanted.
+// fakeCluster is a Pacemaker with fixed answers to IsWanted and IsMonitorPending.
 type fakeCluster struct {
 	cluster
-	isWanted bool
-	err      error
+	isWanted  bool
+	isPending bool
+	err       error
 }
 
 // IsWanted returns the fixed answer.
 func (f fakeCluster) IsWanted(context.Context, string, string) (bool, error) {
 	return f.isWanted, f.err
+}
+
+// IsMonitorPending returns the fixed answer.
+func (f fakeCluster) IsMonitorPending(context.Context, string, string, time.Duration) bool {
+	return f.isPending
+}
+
+// TestPendingMonitorIsNotDegraded: if its first result were OCF_DEGRADED, the monitor would stay pending in the CIB.
+func TestPendingMonitorIsNotDegraded(t *testing.T) {
+	t.Parallel()
+	c := newTestNetwork(t)
+	const invalid = "iflabel=much-too-long-a-label"
+	c.want(t, 0, "start", "ip=192.168.144.2", "arp_late=0", invalid)
+	for isPending, want := range map[bool]ocf.Code{true: ocf.Success, false: ocf.Degraded} {
+		a := &agent{kernel: netlinkKernel{}, cluster: fakeCluster{isPending: isPending}, state: runDirectory{"/run/holdfast"}}
+		if code, output := runInAgent(t, a, a.monitorAndRestore, invalid); code != want {
+			t.Errorf("pending %v: the monitor returned %v, want %v: %s", isPending, code, want, output)
+		}
+	}
 }
 
 // TestMissingAddress: a command of ip changes the address or its interface while the monitor waits. If the

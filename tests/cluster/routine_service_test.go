@@ -30,7 +30,7 @@ func testNodeNotInAddressList(t *testing.T, f *fixture) {
 	before := f.serverStartIDs(t)
 	f.run(t, "db1", "pcs", "node", "unstandby", "db3")
 	f.waitFailureReason(t, "db1", "db3", "db3 is not in wsrep_cluster_address .*; add it there, or set cluster_host_map")
-	f.waitControllerIdle(t)
+	f.run(t, "db1", "crm_resource", "--wait", "--timeout", "60")
 	f.checkServersNotRestarted(t, "after the failed start of db3", before)
 	f.waitPromoted(t, "db1", "db1", "db2")
 	f.waitService(t, "db1", "after the failed start of db3")

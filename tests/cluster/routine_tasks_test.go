@@ -203,8 +203,7 @@ func testProbeOfPromotedServers(t *testing.T, f *fixture) {
 	f.checkServersNotRestarted(t, "after a probe and a change of a parameter", before)
 }
 
-// waitControllerIdle waits until the DC has finished its transition. Unlike crm_resource --wait of
-// Pacemaker 3.0, it also returns if the first result of a monitor was OCF_DEGRADED.
+// waitControllerIdle waits until the DC has finished its transition.
 func (f *fixture) waitControllerIdle(t *testing.T) {
 	t.Helper()
 	waitUntil(t, defaultTimeout, "an idle DC", func(ctx context.Context) (string, bool) {
