@@ -94,8 +94,8 @@ func (f *fixture) readHostname(t *testing.T, address string) string {
 	return strings.TrimSpace(f.run(t, "db1", "mariadb", "--host="+address, "--user=chaos", "--password="+chaosPassword, "-N", "-B", "-e", "SELECT @@hostname"))
 }
 
-// testReaders creates an address for reading for each node. Then it deletes one of them from its
-// interface, causes two failures of its node, and replaces the address in READERS.
+// testReaders creates an address for reading for each node, and moves vip. Then it deletes one of the
+// addresses from its interface, causes two failures of its node, and replaces the address in READERS.
 func testReaders(t *testing.T, f *fixture) {
 	addresses, spare := []string{"192.168.205.81", "192.168.205.82", "192.168.205.83"}, "192.168.205.84"
 	f.setReaders(t, addresses...)
@@ -107,6 +107,7 @@ func testReaders(t *testing.T, f *fixture) {
 		t.Fatalf("the nodes have the addresses for reading %v, want one on each node", addressOf)
 	}
 	f.compareReads(t, addresses)
+	f.testReadersStay(t, addresses)
 
 	holder, others := f.holder(t)
 	failing := others[1] // not db1, which runs the commands of the test
@@ -129,6 +130,17 @@ func testReaders(t *testing.T, f *fixture) {
 		t.Errorf("the cluster still has an address for reading:\n%s", left)
 	}
 	f.undoAllChanges(t)
+}
+
+// testReadersStay moves vip to another node. The addresses for reading must not follow it.
+func (f *fixture) testReadersStay(t *testing.T, addresses []string) {
+	t.Helper()
+	starts := f.lastStarts(t, addresses...)
+	delete(starts, "vip")
+	_, others := f.holder(t)
+	f.run(t, "db1", "pcs", "resource", "move", "vip", others[1])
+	f.run(t, "db1", "crm_resource", "--wait", "--timeout", "120")
+	f.checkLastStarts(t, "after vip has moved", starts)
 }
 
 // testReaderFailures makes the server on a node lag behind, and then cuts the power of the node.

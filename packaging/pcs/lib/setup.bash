@@ -328,7 +328,9 @@ configure_floating_ip() {
   # requires=quorum: the floating IP moves before the lost node is fenced. This is safe for the
   # data, because Galera's own quorum decides which servers accept writes. The lost node is fenced
   # anyway.
-  rest+=(meta requires=quorum migration-threshold=3 "${@:3}")
+  # critical=false: otherwise Pacemaker 3.0 adds the scores of all floating IPs to those of the servers, and
+  # these to each floating IP. One floating IP would then follow another.
+  rest+=(meta requires=quorum critical=false migration-threshold=3 "${@:3}")
   if has "$resource"; then
     # pcs deletes a parameter with an empty value.
     edit resource update "$resource" "${parameters[@]}" "nic=${setting[ADDRESS_INTERFACE]}" "hand_over=$hand_over" "${rest[@]}"
