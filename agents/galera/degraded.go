@@ -14,8 +14,8 @@ import (
 // failed actions of pcs status (remap_operation in lib/pengine/unpack.c of 2.1.5).
 //
 // The executor reports a recurring result only if the exit status changes. So when the reason
-// changes, this monitor clears the old one, and the next monitor reports the new one. A monitor that
-// is still pending also leaves the reason to the next one (crm.Cluster.IsMonitorPending).
+// changes, this monitor clears the old one, and the next monitor reports the new one. Pacemaker
+// needs a success in between on other occasions, too (crm.Cluster.MustReportSuccess).
 func (c *call) addDegradedReason(ctx context.Context, code ocf.Code) (ocf.Code, error) {
 	if c.degradedReason != c.state.degradedReason && c.state.degradedReason != "" {
 		c.clearDegradedReason(ctx)
@@ -27,7 +27,7 @@ func (c *call) addDegradedReason(ctx context.Context, code ocf.Code) (ocf.Code, 
 	if err := c.updateState(func(s *state) { s.degradedReason = c.degradedReason }); err != nil {
 		return 0, err
 	}
-	if c.cluster.IsMonitorPending(ctx, c.node, c.req.Instance, c.req.Meta.Interval()) {
+	if c.cluster.MustReportSuccess(ctx, c.node, c.req.Instance, c.req.Meta.Interval()) {
 		return code, nil
 	}
 	degraded := ocf.Degraded

@@ -50,11 +50,11 @@ func TestPendingMonitorIsNotDegraded(t *testing.T) {
 	s := newSimulation(t)
 	s.runPacemaker()
 	n := s.node("db1")
-	n.freeSpace, n.monitorPending = 1<<20, true
+	n.freeSpace, n.needsSuccess = 1<<20, true
 	if code, reason := s.runAction("db1", "monitor", inPromotedRole); code != ocf.RunningPromoted || reason != "" {
 		t.Errorf("the first monitor: %s %s, want no reason", code, reason)
 	}
-	n.monitorPending = false
+	n.needsSuccess = false
 	s.runPromotedMonitor("db1")
 	if !strings.Contains(n.statusMessage, "is full") {
 		t.Errorf("after the second monitor, pcs status shows %q, want the full disk", n.statusMessage)

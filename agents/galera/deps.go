@@ -121,8 +121,8 @@ type Cluster interface {
 	// ClearFailure deletes the last failed action of a resource on a node from pcs status, and
 	// resets the failcount.
 	ClearFailure(ctx context.Context, node, resource string) error
-	// IsMonitorPending reports whether Pacemaker has no result yet for a recurring monitor.
-	IsMonitorPending(ctx context.Context, node, instance string, interval time.Duration) bool
+	// MustReportSuccess reports whether a recurring monitor must leave OCF_DEGRADED to its next run.
+	MustReportSuccess(ctx context.Context, node, instance string, interval time.Duration) bool
 }
 
 // Files are Galera's files in datadir, and the agent's files in /run. A method with a context

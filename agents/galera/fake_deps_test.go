@@ -206,9 +206,9 @@ func (f *fakeCluster) ClearFailure(_ context.Context, node, _ string) error {
 	return nil
 }
 
-// IsMonitorPending returns monitorPending of the node.
-func (f *fakeCluster) IsMonitorPending(_ context.Context, node, _ string, _ time.Duration) bool {
-	return f.s.node(node).monitorPending
+// MustReportSuccess returns needsSuccess of the node.
+func (f *fakeCluster) MustReportSuccess(_ context.Context, node, _ string, _ time.Duration) bool {
+	return f.s.node(node).needsSuccess
 }
 
 // fakeFiles are the files of the node n.

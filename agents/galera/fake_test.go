@@ -68,7 +68,7 @@ type fakeNode struct {
 	promotionBan    string // the constraint that forbids the promotion here
 	demoted         int    // how often the agent ran demote
 	statusMessage   string // the message in pcs status
-	monitorPending  bool   // Pacemaker has no result yet for the recurring monitor
+	needsSuccess    bool   // Pacemaker needs a success of the monitor before OCF_DEGRADED
 	failuresCleared int    // how often the agent cleared the failure from pcs status
 
 	// The server and its unit

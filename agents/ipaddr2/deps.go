@@ -79,8 +79,8 @@ type cluster interface {
 	// IsWanted reports whether Pacemaker wants resource to stay on node, where it runs. It returns false if
 	// this node has no quorum, or if any resource or node is unmanaged or in maintenance.
 	IsWanted(ctx context.Context, node, resource string) (bool, error)
-	// IsMonitorPending reports whether Pacemaker has no result yet for a recurring monitor.
-	IsMonitorPending(ctx context.Context, node, instance string, interval time.Duration) bool
+	// MustReportSuccess reports whether a recurring monitor must leave OCF_DEGRADED to its next run.
+	MustReportSuccess(ctx context.Context, node, instance string, interval time.Duration) bool
 	// CheckPlannedMove returns nil if Pacemaker stops resource on node only to move it to another
 	// node, and both nodes have a healthy server.
 	CheckPlannedMove(ctx context.Context, node, resource string) error

@@ -58,8 +58,8 @@ func (n *handOverNode) CheckPrimary() error {
 // IsWanted always returns true.
 func (n *handOverNode) IsWanted(context.Context, string, string) (bool, error) { return true, nil }
 
-// IsMonitorPending always returns false.
-func (n *handOverNode) IsMonitorPending(context.Context, string, string, time.Duration) bool {
+// MustReportSuccess always returns false.
+func (n *handOverNode) MustReportSuccess(context.Context, string, string, time.Duration) bool {
 	return false
 }
 

@@ -39,8 +39,8 @@ func (a *agent) monitorAndRestore(ctx context.Context, req *ocf.Request) (ocf.Co
 //
 // If the address works, but the agent ignores an invalid parameter (checkIgnoredParameters), the
 // monitor returns Degraded with the error, so that pcs status shows it. Degraded is no failure, and
-// Pacemaker deletes it when the parameter changes. A monitor that is still pending leaves this to the
-// next one (crm.Cluster.IsMonitorPending).
+// Pacemaker deletes it when the parameter changes. In between, Pacemaker sometimes needs a success
+// (crm.Cluster.MustReportSuccess).
 func (a *agent) monitor(ctx context.Context, req *ocf.Request) (ocf.Code, error) {
 	s, err := a.readSettings(req)
 	switch {
@@ -73,7 +73,7 @@ func (a *agent) monitor(ctx context.Context, req *ocf.Request) (ocf.Code, error)
 		a.announceOnMonitor(ctx, req, place, s.announce)
 		a.updateForwarding(ctx, req, s, place.Link.Name)
 		err := s.checkIgnoredParameters(req, place.Link.Name)
-		if err != nil && !a.cluster.IsMonitorPending(ctx, req.Meta.OnNode(), req.Instance, req.Meta.Interval()) {
+		if err != nil && !a.cluster.MustReportSuccess(ctx, req.Meta.OnNode(), req.Instance, req.Meta.Interval()) {
 			return 0, ocf.Errorf(ocf.Degraded, "%w", err)
 		}
 	}

@@ -14,12 +14,12 @@ import (
 	"holdfast/ocf"
 )
 
-// fakeCluster is a Pacemaker with fixed answers to IsWanted and IsMonitorPending.
+// fakeCluster is a Pacemaker with fixed answers to IsWanted and MustReportSuccess.
 type fakeCluster struct {
 	cluster
-	isWanted  bool
-	isPending bool
-	err       error
+	isWanted     bool
+	needsSuccess bool
+	err          error
 }
 
 // IsWanted returns the fixed answer.
@@ -27,9 +27,9 @@ func (f fakeCluster) IsWanted(context.Context, string, string) (bool, error) {
 	return f.isWanted, f.err
 }
 
-// IsMonitorPending returns the fixed answer.
-func (f fakeCluster) IsMonitorPending(context.Context, string, string, time.Duration) bool {
-	return f.isPending
+// MustReportSuccess returns the fixed answer.
+func (f fakeCluster) MustReportSuccess(context.Context, string, string, time.Duration) bool {
+	return f.needsSuccess
 }
 
 // TestPendingMonitorIsNotDegraded: if its first result were OCF_DEGRADED, the monitor would stay pending in the CIB.
@@ -38,10 +38,10 @@ func TestPendingMonitorIsNotDegraded(t *testing.T) {
 	c := newTestNetwork(t)
 	const invalid = "iflabel=much-too-long-a-label"
 	c.want(t, 0, "start", "ip=192.168.144.2", "arp_late=0", invalid)
-	for isPending, want := range map[bool]ocf.Code{true: ocf.Success, false: ocf.Degraded} {
-		a := &agent{kernel: netlinkKernel{}, cluster: fakeCluster{isPending: isPending}, state: runDirectory{"/run/holdfast"}}
+	for needsSuccess, want := range map[bool]ocf.Code{true: ocf.Success, false: ocf.Degraded} {
+		a := &agent{kernel: netlinkKernel{}, cluster: fakeCluster{needsSuccess: needsSuccess}, state: runDirectory{"/run/holdfast"}}
 		if code, output := runInAgent(t, a, a.monitorAndRestore, invalid); code != want {
-			t.Errorf("pending %v: the monitor returned %v, want %v: %s", isPending, code, want, output)
+			t.Errorf("Pacemaker needs a success: %v; the monitor returned %v, want %v: %s", needsSuccess, code, want, output)
 		}
 	}
 }

@@ -264,17 +264,23 @@ func testNodeNamesInCapitals(t *testing.T, f *fixture, _, _ string) {
 
 // testLongInterfaceLabel creates a second floating IP with a label. The name of an interface and a
 // label have at most 15 characters together, which is not enough on db3. There, the floating IP
-// must run without the label.
+// must run without the label, and pcs status must show this, also after failure-timeout.
 func testLongInterfaceLabel(t *testing.T, f *fixture) {
 	for node, nic := range map[string]string{"db1": "hf0", "db2": "hf0", "db3": "hf-long-name0"} {
 		f.changeNode(t, node, "ip link add "+nic+" type veth peer name hf1; ip address add 10.98.0."+strings.TrimPrefix(node, "db")+"/24 dev "+nic+
 			"; ip link set "+nic+" up; ip link set hf1 up", "ip link delete hf1")
 	}
-	f.run(t, "db1", "pcs", "resource", "create", "second", "ocf:holdfast:IPaddr2", "ip=10.98.0.70", "cidr_netmask=24", "iflabel=clients", "meta", "target-role=Stopped")
+	f.run(t, "db1", "pcs", "resource", "create", "second", "ocf:holdfast:IPaddr2", "ip=10.98.0.70", "cidr_netmask=24", "iflabel=clients",
+		"meta", "target-role=Stopped", "failure-timeout=50s")
 	f.run(t, "db1", "pcs", "constraint", "location", "second", "prefers", "db3=1000")
 	f.run(t, "db1", "pcs", "resource", "enable", "second")
 	f.waitStatus(t, "db1", "the second floating IP on db3", func(s clusterStatus) bool { return slices.Equal(s.Running("second"), []string{"db3"}) })
 	f.waitFailureReason(t, "db1", "db3", "iflabel=clients gives the label hf-long-name0:clients, which is longer than 15 characters; shorten it")
+	for expired := time.Now().Add(52 * time.Second); time.Now().Before(expired); time.Sleep(time.Second) {
+		if status := f.run(t, "db1", "crm_mon", "--one-shot"); !strings.Contains(status, "iflabel=clients") {
+			t.Fatalf("the reason has disappeared:\n%s", status)
+		}
+	}
 	f.run(t, "db1", "pcs", "resource", "delete", "second")
 	f.undoAllChanges(t)
 }
