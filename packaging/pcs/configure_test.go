@@ -187,6 +187,31 @@ authenticate_nodes 3>&1`
 	}
 }
 
+// TestStartCluster: setup finishes what an interrupted pcs cluster setup has left, and does not replace
+// corosync.conf of a cluster that has run.
+func TestStartCluster(t *testing.T) {
+	t.Parallel()
+	const script = `set -euo pipefail
+. lib/corosync.bash
+state=$2 saved_cib=$1/cib.xml
+[[ $state != *saved* ]] || touch "$saved_cib"
+change() { echo -n "$4 "; }
+systemctl() { [[ $state == *running* ]]; }
+resource_exists() { [[ $state == *configured* ]]; }
+start_cluster`
+	for state, want := range map[string]string{
+		"new":                      "sync enable start ",
+		"saved":                    "enable start ",
+		"saved running":            "enable start ",
+		"saved running configured": "",
+	} {
+		out, err := exec.CommandContext(t.Context(), "bash", "-c", script, "test", t.TempDir(), state).CombinedOutput()
+		if err != nil || string(out) != want {
+			t.Errorf("%s: %v, pcs cluster %q, want %q", state, err, out, want)
+		}
+	}
+}
+
 // TestServersThatWouldRestart reads the summary of Pacemaker's scheduler.
 func TestServersThatWouldRestart(t *testing.T) {
 	t.Parallel()

@@ -48,8 +48,9 @@ func testInterruptedSetup(t *testing.T, f *fixture) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	// Also kill setup while pcs creates the cluster.
+	// Also kill setup while pcs creates the cluster: corosync.conf has not reached all nodes.
 	f.run(t, "db1", "bash", "-c", `setsid holdfast-cluster setup & until [ -e /etc/corosync/corosync.conf ]; do sleep 0.05; done; kill -9 -- -$!`)
+	f.run(t, "db3", "rm", "--force", "/etc/corosync/corosync.conf")
 	t.Logf("setup, killed after each change:\n%s", f.runWithTimeout(t, 2*defaultTimeout, "db1", "sh", "-ec", runWithKills, "sh", "holdfast-cluster setup"))
 	f.waitHealthy(t, "db1")
 	f.waitSynced(t)

@@ -51,9 +51,15 @@ update_timing() {
     say "LINK_TIMEOUT=${setting[LINK_TIMEOUT]} differs from the value of the cluster (${current:-unset}); to apply the setting, stop the cluster and run for each link, such as 0: pcs cluster link update 0 options ping_timeout=${setting[LINK_TIMEOUT]}"
 }
 
-# start_cluster starts an existing cluster, for example after an interrupted setup.
+# start_cluster starts an existing cluster, for example after an interrupted setup. Then pcs may have
+# copied corosync.conf to some nodes only, or started some nodes only.
 start_cluster() {
-  ! systemctl is-active --quiet pacemaker.service || return 0
+  if systemctl is-active --quiet pacemaker.service; then
+    ! resource_exists galera || return 0
+  elif [ ! -e "$saved_cib" ]; then
+    # Only before the first start. Later, this node may have missed a change of the file.
+    change "corosync.conf copied to every node" pcs cluster sync corosync
+  fi
   change "Pacemaker and Corosync start at boot on every node" pcs cluster enable --all
   change "Pacemaker and Corosync started on every node" pcs cluster start --all --wait=120
 }
