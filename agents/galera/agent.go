@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -51,7 +52,10 @@ The manual page ocf_holdfast_galera(7) has more information.
 
 // agent is the state that all calls of one process share. newDeps connects each call to the systems
 // that it uses, such as the server and Pacemaker.
-type agent struct{ newDeps func(settings) deps }
+type agent struct {
+	newDeps func(settings) deps
+	watcher Watcher // of a monitor that waits for events, for all its checks; otherwise nil
+}
 
 // call is one run of one action, with its parameters and the state that the previous action saved.
 type call struct {
@@ -84,6 +88,7 @@ func (a *agent) newCall(req *ocf.Request) *call {
 			c.deps = a.newDeps(c.settings)
 		}
 	}
+	c.watcher = cmp.Or(a.watcher, c.watcher)
 	c.loadState()
 	return c
 }

@@ -45,9 +45,6 @@ type Server interface {
 	// ended. It kills them after grace, or when they do nothing any more. killReason is the reason
 	// if it had to kill the unit, else "".
 	Stop(ctx context.Context, grace time.Duration) (killReason string, err error)
-	// FrozenPID returns the process of the PID file if a signal or the cgroup freezer has stopped
-	// it, else 0. It only reads /proc.
-	FrozenPID() int
 	// BlockedThreads returns the threads of the server that wait for a disk.
 	BlockedThreads() mariadb.BlockedThreads
 	// StrayPID returns the process of a server that uses our datadir outside of the unit; 0 if
@@ -211,7 +208,8 @@ type Watcher interface {
 	// AwaitEnd waits for the end of the server, but at most for limit. It returns true if the server has
 	// ended or begins to stop, or if its state is unknown.
 	AwaitEnd(limit time.Duration) bool
-	// IsFrozen reports whether a signal or the cgroup freezer has stopped the server.
-	IsFrozen() bool
+	// FrozenPID returns the server's process ID if a signal or the cgroup freezer has stopped the
+	// server, else 0.
+	FrozenPID() int
 	Close() error
 }

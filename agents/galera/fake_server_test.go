@@ -260,9 +260,6 @@ func (f *fakeServer) FrozenPID() int {
 	return 0
 }
 
-// IsFrozen implements Watcher.
-func (f *fakeServer) IsFrozen() bool { return f.n.frozen }
-
 // Close implements Watcher.
 func (f *fakeServer) Close() error { return nil }
 

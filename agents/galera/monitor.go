@@ -83,7 +83,7 @@ func (c *call) monitorServer(ctx context.Context) (ocf.Code, error) {
 		}
 	}
 	// Checked first, because a query to a frozen server only ends with its timeout.
-	if pid := c.server.FrozenPID(); pid != 0 {
+	if pid := c.watcher.FrozenPID(); pid != 0 {
 		c.journalServerEvent(ctx, mariadb.EventHangs, c.clock.Now())
 		return 0, ocf.Errorf(ocf.ErrGeneric, "the server hangs: process %d was frozen by a signal or the cgroup freezer", pid)
 	}

@@ -42,6 +42,7 @@ func (a *agent) watchServer(ctx context.Context, req *ocf.Request) (longpoll.Eve
 	if c.watcher.AwaitEnd(0) {
 		return nil, errors.Join(errServerEnded, c.watcher.Close())
 	}
+	a.watcher = c.watcher
 	ctx, cancel := context.WithCancel(ctx)
 	if c.node != "" { // Pacemaker has passed the name
 		// After an error, the next monitor connects again.
@@ -69,7 +70,7 @@ func (e serverEvents) Wait(ctx context.Context) error {
 // mayHang reports whether a signal or the cgroup freezer has frozen the server, or whether its disk may
 // have stalled: the server has just stopped writing, and a thread waits for a disk.
 func (e serverEvents) mayHang(ctx context.Context) bool {
-	return e.watcher.IsFrozen() ||
+	return e.watcher.FrozenPID() != 0 ||
 		e.timeSinceLastWrite(ctx) >= writePause && len(e.server.BlockedThreads()) > 0
 }
 

@@ -71,7 +71,7 @@ func findCgroupEvents(pid int) string {
 			continue
 		}
 		for _, mount := range []string{"/sys/fs/cgroup", "/sys/fs/cgroup/unified"} {
-			if path := filepath.Join(mount, group, "cgroup.events"); exists(path) {
+			if path := filepath.Join(mount, group, "cgroup.events"); !isDeleted(path) {
 				return path
 			}
 		}

@@ -259,15 +259,6 @@ func isUnitUnloaded(err error) bool {
 	return errors.As(err, &answer) && answer.Name == "org.freedesktop.systemd1.NoSuchUnit"
 }
 
-// FrozenPID returns the server's process ID if a signal or the cgroup freezer has stopped the
-// server, else 0.
-func (s *Service) FrozenPID() int {
-	if pid, ok := readPID(s.PIDFile); ok && isServerAlive(pid) && isFrozen(pid) {
-		return pid
-	}
-	return 0
-}
-
 // BlockedThreads returns the server's threads that wait for a disk; none if no server runs.
 func (s *Service) BlockedThreads() BlockedThreads {
 	pid, ok := readPID(s.PIDFile)

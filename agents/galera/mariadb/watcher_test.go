@@ -72,29 +72,40 @@ func TestAwaitEnd(t *testing.T) {
 	}
 }
 
-// TestAwaitEndAfterChmod: a change of the socket ends one wait, but the next call waits again, and still
-// finds the end of the server.
+// TestAwaitEndAfterChmod: a change of the socket is not the end of the server, and does not hide the
+// deletion of the socket, which is the same event of inotify.
 func TestAwaitEndAfterChmod(t *testing.T) {
 	t.Parallel()
-	w, _, socket := startWatchedServer(t)
-	if w.AwaitEnd(0) || os.Chmod(w.Socket, 0o600) != nil || w.AwaitEnd(0) {
+	w, _, _ := startWatchedServer(t)
+	if w.AwaitEnd(0) || os.Chmod(w.Socket, 0o600) != nil || w.AwaitEnd(100*time.Millisecond) {
 		t.Fatal("the server has ended, or chmod failed")
 	}
-	time.AfterFunc(100*time.Millisecond, func() { socket.Close() })
-	calls := 1
-	for !w.AwaitEnd(time.Minute) {
-		calls++
+	// The socket stays open: closing it would be another event.
+	if err := os.Remove(w.Socket); err != nil {
+		t.Fatal(err)
 	}
-	if calls > 10 { // a signal can end a wait, too
-		t.Errorf("%d calls have not waited", calls)
+	if begin := time.Now(); !w.AwaitEnd(time.Minute) || time.Since(begin) >= time.Minute {
+		t.Error("the deletion of the socket did not end the wait")
 	}
 }
 
-// TestIsFrozen: the watcher reads the present state from the files that it has opened before.
-func TestIsFrozen(t *testing.T) {
+// TestAwaitEndWithoutEvent: the watcher finds after its limit that the socket is gone.
+func TestAwaitEndWithoutEvent(t *testing.T) {
+	t.Parallel()
+	w, _, _ := startWatchedServer(t)
+	if w.AwaitEnd(0) || os.Rename(w.Socket, w.Socket+".old") != nil {
+		t.Fatal("the server has ended, or the socket was not renamed")
+	}
+	if !w.AwaitEnd(time.Millisecond) {
+		t.Error("a server without its socket has not ended")
+	}
+}
+
+// TestFrozenPID: the watcher reads the present state from the files that it has opened before.
+func TestFrozenPID(t *testing.T) {
 	t.Parallel()
 	w, server, _ := startWatchedServer(t)
-	if w.IsFrozen() {
+	if w.FrozenPID() != 0 {
 		t.Error("a running server is frozen")
 	}
 	for _, signal := range []syscall.Signal{syscall.SIGSTOP, syscall.SIGCONT} {
@@ -102,7 +113,7 @@ func TestIsFrozen(t *testing.T) {
 			t.Fatal(err)
 		}
 		want := signal == syscall.SIGSTOP
-		for begin := time.Now(); w.IsFrozen() != want; time.Sleep(time.Millisecond) {
+		for begin := time.Now(); (w.FrozenPID() == server.Process.Pid) != want; time.Sleep(time.Millisecond) {
 			if time.Since(begin) > time.Minute {
 				t.Fatalf("after the signal %q: got %v", signal, !want)
 			}
