@@ -243,6 +243,19 @@ func TestDisagreements(t *testing.T) {
 	}
 }
 
+func TestExpectedObservers(t *testing.T) {
+	for fault, want := range map[string][]string{
+		"database-kill":   {"db1", "db2", "db3"},
+		"power-cut":       {"db1", "db3"},
+		"address-deleted": {"db2"},
+	} {
+		e, _ := expectationOf(fault)
+		if got := expectedObservers([]string{"db1", "db2", "db3"}, []string{"db2"}, e); !slices.Equal(got, want) {
+			t.Errorf("%s on db2: got %q, want %q", fault, got, want)
+		}
+	}
+}
+
 // TestSecondInterruptionIsMissing interrupts the service again from second 110 to 111, without a
 // record of that. The record counts as wrong, except for faults whose interruptions only clients
 // notice.

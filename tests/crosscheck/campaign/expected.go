@@ -15,6 +15,9 @@ type expectation struct {
 	// targetsLost means that the cluster loses the targets. They need not record the fault, and may
 	// record that they lost the other nodes.
 	targetsLost bool
+	// repairedLocally means that the agent repairs the fault without Pacemaker, so that only the
+	// targets can record it.
+	repairedLocally bool
 	// anyNode means that the cause may name another node than the targets. If a network works in
 	// only one direction, either side may be fenced. A constraint names the new node of the
 	// floating IP.
@@ -61,7 +64,7 @@ func expectations() map[string]expectation {
 		"one-way-deaf":       oneDirection,
 		"one-way-mute":       oneDirection,
 		"cable-flapping":     oneDirection,
-		"address-deleted":    {causes: causes{incident.AddressLost}, interruptsAtOnce: true},
+		"address-deleted":    {causes: causes{incident.AddressLost}, repairedLocally: true, interruptsAtOnce: true},
 		"corosync-kill":      servesUntilFenced,
 		"pacemakerd-kill":    {recordOptional: true},
 		"disk-full":          diskFault,

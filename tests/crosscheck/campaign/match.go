@@ -82,9 +82,11 @@ func recordingNodes(revisions []Revision) []string {
 	return slices.Compact(nodes)
 }
 
-// expectedObservers returns the nodes that must record a fault: all, or if the cluster loses the
-// targets, the others.
+// expectedObservers returns the nodes that must record a fault: all nodes that can observe it.
 func expectedObservers(nodes, targets []string, e expectation) []string {
+	if e.repairedLocally {
+		return targets
+	}
 	if !e.targetsLost {
 		return nodes
 	}
