@@ -68,7 +68,7 @@ func saveResult(t *testing.T, file, text string) {
 // compareFaults injects each fault of chaos once, and writes the comparison with the records to
 // text. The test fails for each wrong record.
 func (f *fixture) compareFaults(t *testing.T, c chaosDir, text *strings.Builder) {
-	if err := c.injectFaults(t, f, withHighPriority+" chaos run all --out campaign"); err != nil {
+	if err := c.injectFaults(t, f, withHighPriority(t)+" chaos run all --out campaign"); err != nil {
 		t.Logf("chaos ended with %v", err) // this test does not check the agents
 	}
 	dir := filepath.Join(c.path, "campaign")

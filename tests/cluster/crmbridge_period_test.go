@@ -178,7 +178,7 @@ func (c chaosDir) startChaosWatch(t *testing.T, f *fixture) (stop func() []byte)
 	t.Helper()
 	const output, log, access = "watch.json", "watch.log", " --address " + lab.FloatingIP + " --password-file password"
 	watch := c.command(t.Context(), f, fmt.Sprintf("exec >%s 2>%s; chaos init%s >&2; exec %s chaos watch%[3]s --interval 10ms --threshold %[5]v --output json",
-		output, log, access, withHighPriority, period.Threshold))
+		output, log, access, withHighPriority(t), period.Threshold))
 	if err := watch.Start(); err != nil {
 		t.Fatal(err)
 	}

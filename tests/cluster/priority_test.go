@@ -3,25 +3,24 @@
 package cluster
 
 import (
-	"strings"
+	"bytes"
+	"os"
+	"path/filepath"
 	"testing"
 
 	"holdfast/tests/lab"
 )
 
-// In the lab, a node that boots takes processor time from the servers of the other nodes and from
-// the client. Then writes stall although the cluster has no failure, which cannot happen on separate
-// machines. A higher priority prevents this. It is the nice value of an autogroup, because that of a
-// process counts only within its session. It has no effect if autogroups are disabled, or in a cgroup
-// of the cpu controller (sched(7), "The autogroup feature").
-const (
-	highPriority = "-12"
-	// priorityDropIn raises the priority of a server as soon as it is ready for clients.
-	priorityDropIn = "[Service]\nExecStartPost=+/bin/sh -c 'echo " + highPriority + " >/proc/${MAINPID}/autogroup'\n"
-	// withHighPriority is a shell command that runs its arguments with a high priority. They
-	// leave the process group of the test, but end with the test.
-	withHighPriority = `setsid setpriv --pdeathsig=TERM sh -ec 'echo ` + highPriority + ` >/proc/self/autogroup; exec "$@"' sh`
-)
+// withHighPriority returns a shell command that runs its arguments with a high priority. The script
+// explains why.
+func withHighPriority(t *testing.T) string {
+	t.Helper()
+	script, err := filepath.Abs("../lab/with-high-priority")
+	if err != nil {
+		t.Fatal(err)
+	}
+	return "'" + script + "'"
+}
 
 // smallGCache is a value for GCACHE_SIZE. A server that starts rewrites the used part of
 // its gcache, and the kernel writes it to the disk half a minute later, or when the server stops.
@@ -48,12 +47,13 @@ func startComparisonLab(t *testing.T) *fixture {
 // prioritizeServers gives a high priority to the running servers, and to those that start later.
 func (f *fixture) prioritizeServers(t *testing.T) {
 	t.Helper()
-	const script = `[ "$2" = 0 ] || echo "$1" >/proc/"$2"/autogroup; mkdir -p "$0"; cat >"$0"/priority.conf; systemctl daemon-reload`
+	script, err := os.ReadFile("../lab/prioritize-server")
+	if err != nil {
+		t.Fatal(err)
+	}
 	for _, node := range lab.NodeNames() {
-		_, err := f.ExecInput(t.Context(), node, strings.NewReader(priorityDropIn), "sh", "-ec", script,
-			"/etc/systemd/system/mariadb.service.d", highPriority, f.serverPID(t, node))
-		if err != nil {
-			t.Fatalf("raise the priority of the server, which needs a kernel with CONFIG_SCHED_AUTOGROUP: %v", err)
+		if _, err := f.ExecInput(t.Context(), node, bytes.NewReader(script), "sh"); err != nil {
+			t.Fatal(err)
 		}
 	}
 }

@@ -29,8 +29,7 @@ GRANT ALL ON chaos.* TO chaos@'%';
 END
 }
 
-# run_chaos runs "chaos run" in the network of the lab, with these further arguments.
-run_chaos() {
-  $lab client -- build/bin/chaos run --address 192.168.205.70 \
-    --node db1=192.168.205.71 --node db2=192.168.205.72 --node db3=192.168.205.73 "$@"
-}
+# chaos_run is the command "chaos run" in the network of the lab.
+# shellcheck disable=SC2034 # for the scripts that include this file
+chaos_run=("$lab" client -- build/bin/chaos run --address 192.168.205.70
+  --node db1=192.168.205.71 --node db2=192.168.205.72 --node db3=192.168.205.73)
