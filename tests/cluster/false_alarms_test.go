@@ -18,6 +18,8 @@ type disturbance struct {
 	// run causes the disturbance. other is a node without the floating IP.
 	run      func(t *testing.T, f *fixture, holder, other string)
 	restarts bool // run restarts the server of other
+	// delaysWrites means that other writes wait for run, because Galera commits all transactions in one order.
+	delaysWrites bool
 }
 
 // disturbances returns the disturbances of TestNoFalseAlarms.
@@ -26,7 +28,7 @@ func disturbances() []disturbance {
 		{name: "saturated cores", run: func(t *testing.T, f *fixture, holder, _ string) {
 			f.run(t, holder, "sh", "-c", `for core in $(seq "$(nproc)"); do timeout 60 sh -c 'while :; do :; done' & done; wait`)
 		}},
-		{name: "a large transaction", run: func(t *testing.T, f *fixture, holder, _ string) {
+		{name: "a large transaction", delaysWrites: true, run: func(t *testing.T, f *fixture, holder, _ string) {
 			f.runSQL(t, holder, `CREATE OR REPLACE TABLE chaos.large (id INT PRIMARY KEY, text CHAR(100));
 				INSERT INTO chaos.large SELECT seq, REPEAT('x', 100) FROM chaos.seq_1_to_250000; DROP TABLE chaos.large`)
 		}},
@@ -55,14 +57,16 @@ func TestNoFalseAlarms(t *testing.T) {
 }
 
 // checkNoFalseAlarm causes a disturbance and waits for quietTime. It fails the test if the client
-// was interrupted for much longer than by a planned move, if the floating IP has moved, if a server
-// was restarted, or if Pacemaker has counted a failure. It also fails if a server has joined or
-// left the Galera cluster; if the disturbance restarts a server, only later changes count.
+// was interrupted for much longer than by a planned move or by the disturbance itself, if the
+// floating IP has moved, if a server was restarted, or if Pacemaker has counted a failure. It also
+// fails if a server has joined or left the Galera cluster; if the disturbance restarts a server,
+// only later changes count.
 func (f *fixture) checkNoFalseAlarm(t *testing.T, d disturbance) {
 	t.Helper()
 	holder, others := f.holder(t)
 	begin, servers, members := time.Now(), f.serverStartIDs(t), f.membershipID(t, holder)
 	d.run(t, f, holder, others[0])
+	took := time.Since(begin)
 	f.waitHealthy(t, holder)
 	f.waitSynced(t)
 	if d.restarts {
@@ -70,7 +74,11 @@ func (f *fixture) checkNoFalseAlarm(t *testing.T, d disturbance) {
 	}
 	time.Sleep(quietTime)
 	when := "after " + d.name
-	f.checkInterruption(t, when, begin, 0)
+	if d.delaysWrites {
+		f.checkInterruptionAgainst(t, when, begin, 0, took, d.name)
+	} else {
+		f.checkInterruption(t, when, begin, 0)
+	}
 	f.checkServersNotRestarted(t, when, servers)
 	if now := f.membershipID(t, holder); now != members {
 		t.Errorf("%s: the members of the Galera cluster have changed: the membership has the ID %s, was %s", when, now, members)

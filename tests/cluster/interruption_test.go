@@ -69,12 +69,18 @@ func (f *fixture) measurePlannedMove(t *testing.T) {
 // when is the start of the message.
 func (f *fixture) checkInterruption(t *testing.T, when string, begin time.Time, maxMoves int) {
 	t.Helper()
+	f.checkInterruptionAgainst(t, when, begin, maxMoves, f.client.plannedMove, "planned move")
+}
+
+// checkInterruptionAgainst is checkInterruption with another reference than a planned move.
+func (f *fixture) checkInterruptionAgainst(t *testing.T, when string, begin time.Time, maxMoves int, reference time.Duration, referenceName string) {
+	t.Helper()
 	summary, err := f.client.summarize(begin)
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Logf("%s: the longest interruption began at %s", when, summary.begin.Format("15:04:05.000"))
-	f.compareInterruption(t, when, interruption{summary.interruption, f.client.plannedMove, "planned move"})
+	f.compareInterruption(t, when, interruption{summary.interruption, reference, referenceName})
 	if len(summary.holders) > maxMoves+1 {
 		t.Errorf("%s: the floating IP was on %v, want at most %d moves", when, summary.holders, maxMoves)
 	}
