@@ -20,6 +20,10 @@ const (
 // resultReserve is the time that the monitor needs at its end to return its result.
 const resultReserve = time.Second
 
+// hangTimeout is how long a slow or busy server has to answer. The timeout of the monitor can be much
+// longer, because most of it is for the wait for events.
+const hangTimeout = 30 * time.Second
+
 // queryServerAndDisk reads the status of the server. Until the server answers, it also checks the
 // disk at intervals. If the disk is stalled, checkDisk publishes this in node attributes, so that
 // the floating IP moves. err is only the error of the query.
@@ -41,9 +45,9 @@ func (c *call) checkDisk(ctx context.Context) bool {
 }
 
 // monitorUnresponsiveServer queries a server again that did not answer in time or has no free
-// connection. It uses the remaining time of the monitor: if the monitor fails, Pacemaker restarts
-// the server, which must not happen to a slow or busy one. first is the error of the first query;
-// after any other error the monitor fails at once.
+// connection. It uses the remaining time of the monitor, up to hangTimeout: if the monitor fails,
+// Pacemaker restarts the server, which must not happen to a slow or busy one. first is the error of the
+// first query; after any other error the monitor fails at once.
 func (c *call) monitorUnresponsiveServer(ctx context.Context, first error) (ocf.Code, error) {
 	c.isSlow = true
 	begin := c.clock.Now()
@@ -52,7 +56,7 @@ func (c *call) monitorUnresponsiveServer(ctx context.Context, first error) (ocf.
 		c.journalLastWrite(ctx) // the server may be dying
 		return 0, ocf.Errorf(ocf.ErrGeneric, "the server runs, but does not answer: %w", first)
 	}
-	retryCtx, cancel := context.WithDeadline(ctx, deadline.Add(-resultReserve))
+	retryCtx, cancel := context.WithTimeout(ctx, min(time.Until(deadline)-resultReserve, hangTimeout))
 	defer cancel()
 	st, err := c.retryQuery(retryCtx, first)
 	switch {

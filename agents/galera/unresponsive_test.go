@@ -209,3 +209,16 @@ func TestLastWriteOfDeadServerIsJournaled(t *testing.T) {
 		})
 	}
 }
+
+// A long timeout lets a monitor wait longer for events. It must not delay the recovery of a server that hangs.
+func TestHangIsReportedBeforeLongTimeout(t *testing.T) {
+	s := newSimulation(t)
+	s.runPacemaker()
+	n := s.node("db2")
+	s.now = time.Now()
+	n.refusedConnections, n.diskStalled = 1<<30, true
+	code, reason := s.runAction("db2", "monitor", inPromotedRole, "OCF_RESKEY_CRM_meta_timeout=3600000")
+	if took := s.now.Sub(s.actionBegin); code != ocf.ErrGeneric || took > time.Minute {
+		t.Errorf("%s after %v: %s", code, took, reason)
+	}
+}
