@@ -13,10 +13,9 @@ const (
 	// checkInterval is the time between two checks of a server without events.
 	checkInterval = time.Second
 	// stateInterval is the time after which the agent checks again whether the server is frozen, or
-	// its disk may have stalled.
-	stateInterval = 200 * time.Millisecond
-	// writePause is the time without a write after which blocked threads can mean a stalled disk.
-	writePause = 400 * time.Millisecond
+	// its disk may have stalled. These wake-ups are half of the CPU time of a monitor. More of them gain
+	// little: clients wait for evs.suspect_timeout anyway, and a stalled disk counts after noWriteLimit.
+	stateInterval = checkInterval / 3
 	// exitDelay is the longest normal delay between the end of the server and the report of systemd
 	// that the server has ended.
 	exitDelay = 100 * time.Millisecond
@@ -55,7 +54,7 @@ func (a *agent) watchServer(ctx context.Context, req *ocf.Request) (longpoll.Eve
 // checkInterval, or earlier if the server may hang. It returns errServerEnded when the server has ended
 // or begins to stop.
 func (e serverEvents) Wait(ctx context.Context) error {
-	for begin := e.clock.Now(); e.clock.Now().Sub(begin) < checkInterval && ctx.Err() == nil; {
+	for left := checkInterval; left >= stateInterval && ctx.Err() == nil; left -= stateInterval {
 		if e.watcher.AwaitEnd(stateInterval) {
 			e.awaitUnitEnd(ctx)
 			return errServerEnded
@@ -71,7 +70,7 @@ func (e serverEvents) Wait(ctx context.Context) error {
 // have stalled: the server has just stopped writing, and a thread waits for a disk.
 func (e serverEvents) mayHang(ctx context.Context) bool {
 	return e.watcher.FrozenPID() != 0 ||
-		e.timeSinceLastWrite(ctx) >= writePause && len(e.server.BlockedThreads()) > 0
+		e.timeSinceLastWrite(ctx) >= stateInterval && len(e.server.BlockedThreads()) > 0
 }
 
 // awaitUnitEnd waits until systemd reports that mariadb.service has ended or is stopping, so that the

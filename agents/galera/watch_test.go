@@ -48,7 +48,7 @@ func TestServerEvents(t *testing.T) {
 			if err := events.Wait(t.Context()); !errors.Is(err, test.want) {
 				t.Errorf("got the error %v, want %v", err, test.want)
 			}
-			if waited := n.s.now.Sub(begin); (n.frozen || n.diskStalled) && waited >= checkInterval || waited > checkInterval {
+			if waited := n.s.now.Sub(begin); (n.frozen || n.diskStalled) && waited > 2*stateInterval || waited > checkInterval {
 				t.Errorf("returned after %v", waited)
 			}
 			expired, cancel := context.WithTimeout(t.Context(), 0)
