@@ -10,7 +10,8 @@ type Link struct {
 	Up           bool // set up by the administrator
 	Carrier      bool // the operational state is neither DOWN nor LOWERLAYERDOWN
 	Loopback     bool
-	Virtual      bool // for programs, containers and virtual machines on this node; also the loopback link
+	Virtual      bool // neither a network card nor a VLAN or bond; also the loopback link
+	Master       int  // the index of the bridge or bond of which the link is a port; 0 for none
 	NoARP        bool
 	HardwareAddr []byte
 }
