@@ -40,6 +40,8 @@ type manager interface {
 	// stop stops the server of this node, or of all nodes. enable lets them start again.
 	stop(context.Context, restoreKind) error
 	enable(context.Context, restoreKind) error
+	// isDisabled reports whether the setting that stop makes is already in place.
+	isDisabled(context.Context, restoreKind) (bool, error)
 	// start starts the servers after the data of this node were replaced.
 	start(context.Context, restoreKind) error
 }

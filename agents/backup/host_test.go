@@ -25,6 +25,8 @@ type fakeCluster struct {
 	calls  []string
 	errors map[string]error // the results, by method
 	onCall func(method string)
+	// disabled is true while the node is in standby, or the resource is disabled.
+	disabled bool
 }
 
 // call records the call of a method, and returns the error that the test has set for this method.
@@ -50,14 +52,30 @@ func (f *fakeCluster) acquireLock(context.Context) error { return f.call("acquir
 // releaseLock only records the call.
 func (f *fakeCluster) releaseLock(context.Context) error { return f.call("releaseLock") }
 
-// stop only records the call.
-func (f *fakeCluster) stop(context.Context, restoreKind) error { return f.call("stop") }
+// stop disables the servers, also if it fails or is killed while it waits for them.
+func (f *fakeCluster) stop(context.Context, restoreKind) error {
+	f.disabled = true
+	return f.call("stop")
+}
 
-// enable only records the call.
-func (f *fakeCluster) enable(context.Context, restoreKind) error { return f.call("enable") }
+// isDisabled returns what the test, stop, enable or start has set.
+func (f *fakeCluster) isDisabled(context.Context, restoreKind) (bool, error) {
+	return f.disabled, f.call("isDisabled")
+}
 
-// start only records the call.
-func (f *fakeCluster) start(context.Context, restoreKind) error { return f.call("start") }
+// enable enables the servers, unless it is killed.
+func (f *fakeCluster) enable(context.Context, restoreKind) error {
+	err := f.call("enable")
+	f.disabled = false
+	return err
+}
+
+// start enables the servers, unless it is killed.
+func (f *fakeCluster) start(context.Context, restoreKind) error {
+	err := f.call("start")
+	f.disabled = false
+	return err
+}
 
 // testHost returns a host whose files are in a new directory, and whose restic is a shell script.
 func testHost(t *testing.T, restic string) (host, *fakeCluster) {

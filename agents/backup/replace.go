@@ -240,10 +240,10 @@ func (h host) replaceData(ctx context.Context, r restoration, isUndo bool) error
 			return err
 		}
 	}
-	if err := h.cluster.start(ctx, r.Kind); err != nil {
+	if err := h.startServers(ctx, r); err != nil {
 		return err
 	}
-	r.Step = finished
+	r.Step, r.HasDisabled = finished, false
 	if err := h.saveRestoration(r); err != nil {
 		return err
 	}
@@ -266,11 +266,8 @@ func (h host) replaceDirectories(ctx context.Context, r *restoration, isUndo boo
 	}
 	if r.Step == finished {
 		r.Step = starting // after an interruption, the servers can start again with the data that they have
-		if err := h.saveRestoration(*r); err != nil {
-			return err
-		}
 	}
-	if err := h.cluster.stop(ctx, r.Kind); err != nil {
+	if err := h.stopServers(ctx, r); err != nil {
 		return err
 	}
 	r.Step, r.IsUndo = replacing, isUndo
@@ -291,6 +288,37 @@ func (h host) replaceDirectories(ctx context.Context, r *restoration, isUndo boo
 	return h.saveRestoration(*r)
 }
 
+// stopServers saves r and stops the servers. It saves first, because a repeated command could not
+// distinguish the setting of this restore from that of the operator.
+func (h host) stopServers(ctx context.Context, r *restoration) error {
+	isDisabled, err := h.cluster.isDisabled(ctx, r.Kind)
+	if err != nil {
+		return err
+	}
+	r.HasDisabled = r.HasDisabled || !isDisabled
+	if err := h.saveRestoration(*r); err != nil {
+		return err
+	}
+	return h.cluster.stop(ctx, r.Kind)
+}
+
+// startServers starts the servers with their new data, but keeps a standby of the operator. A disabled
+// cluster always starts: a restore of the newest state requires that the operator disables it, and this
+// node must bootstrap it before a node with the replaced data can.
+func (h host) startServers(ctx context.Context, r restoration) error {
+	if r.Kind == thisNode && !r.HasDisabled {
+		isStandby, err := h.cluster.isDisabled(ctx, r.Kind)
+		if err != nil {
+			return err
+		}
+		if isStandby {
+			h.printf("%s was already in standby, and stays in standby; to start its server, run: pcs node unstandby %s", h.node, h.node)
+			return nil
+		}
+	}
+	return h.cluster.start(ctx, r.Kind)
+}
+
 // undo brings the old data back that the last restore on this node has replaced. After that,
 // another undo brings the restored data back. If the restore has replaced nothing yet, undo deletes
 // the restored data. Without --yes, undo only returns an error that says what it would do.
@@ -304,10 +332,12 @@ func (h host) undo(ctx context.Context, yes bool) error {
 	}
 	if r.Step == prepared {
 		if !yes {
-			return fmt.Errorf("the last restore has not replaced any data yet: %s. To delete the restored data, and to start the servers if they are stopped, add --yes", r.Target)
+			return fmt.Errorf("the last restore has not replaced any data yet: %s. To delete the restored data, and to start the servers if the restore has stopped them, add --yes", r.Target)
 		}
-		if err := h.cluster.enable(ctx, r.Kind); err != nil {
-			return err
+		if r.HasDisabled {
+			if err := h.cluster.enable(ctx, r.Kind); err != nil {
+				return err
+			}
 		}
 		return h.discard(r)
 	}

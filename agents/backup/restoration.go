@@ -37,6 +37,9 @@ type restoration struct {
 	Replacements []replacement `json:"replacements"`
 	// IsUndo is true if the directories get their old content back.
 	IsUndo bool `json:"is_undo"`
+	// HasDisabled is true if the restore or its undo, and not the operator, has put the node into standby
+	// or disabled the resource. Pacemaker does not record who made such a setting.
+	HasDisabled bool `json:"has_disabled"`
 	// Previous is the restore before this one. It becomes the last one again if the restored data
 	// are discarded.
 	Previous *restoration `json:"previous,omitempty"`

@@ -36,7 +36,7 @@ all nodes stop. On this node, the restored data replace the current ones, and
 the server starts. From then on, clients can write again. The other nodes
 rename their data directories, and receive a full state transfer (SST). This
 node must not be in standby. If the cluster runs, the server of this node must
-be promoted.
+be promoted. The servers also start if you have disabled the resource.
 
 Without --before, "restore cluster" restores the newest state in the store. The
 store does not yet contain the newest writes of a running cluster, and the
@@ -55,6 +55,7 @@ promoted, because otherwise the newest writes could be lost. The other nodes
 then send only the writes since that backup, if their caches still have them
 (GCACHE_SIZE in holdfast-cluster(8)). If no cache has these writes any more,
 this node receives a full state transfer (SST), as without "restore node".
+If you have put the node into standby before, it stays in standby.
 
 "restore files" restores the data into a new directory, for any use. The user
 mysql must be able to enter all directories above the new directory.
@@ -150,8 +151,12 @@ do not use the floating IP, for example those of a load balancer, because the
 servers do not stop at the same moment. Stop these clients before the restore.
 
 If the restore was interrupted before it began to replace data, undo deletes
-the restored data. If you then run undo once more, it undoes the previous
-restore.`,
+the restored data. It starts the servers only if the restore has stopped them.
+If you then run undo once more, it undoes the previous restore.
+
+If you have put the node into standby before, it stays in standby. If undo
+replaces the data of the whole cluster, the servers also start if you have
+disabled the resource.`,
 	}
 	yes := c.Flags().Bool("yes", false, "Stop the servers, and replace their data. Without this option, the command only prints what it "+
 		"would do.")

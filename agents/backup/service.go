@@ -58,6 +58,23 @@ func (c cluster) stop(ctx context.Context, kind restoreKind) error {
 	})
 }
 
+// isDisabled reports whether the setting that stop makes is already in place: a permanent standby of
+// this node, or the target role Stopped. The status also shows other kinds of standby, which enable
+// does not end.
+func (c cluster) isDisabled(ctx context.Context, kind restoreKind) (bool, error) {
+	ctx, cancel := context.WithTimeout(ctx, pacemakerTime)
+	defer cancel()
+	if kind == thisNode {
+		permanent, err := c.pacemaker.Permanent(ctx)
+		return slices.Contains([]string{"on", "true", "yes", "y", "1"}, strings.ToLower(permanent[c.node]["standby"])), err
+	}
+	name, err := c.resource(ctx)
+	if err != nil {
+		return false, err
+	}
+	return c.pacemaker.IsDisabled(ctx, name)
+}
+
 // enable lets the server of this node, or those of all nodes, start again after stop. It does not wait
 // for them.
 func (c cluster) enable(ctx context.Context, kind restoreKind) error {

@@ -69,6 +69,15 @@ func checkPlannedMove(root *etree.Element, node, resource string) error {
 	return nil
 }
 
+// IsDisabled reports whether a resource, or the clone or group that contains it, has the target role Stopped.
+func (c *Cluster) IsDisabled(ctx context.Context, resource string) (bool, error) {
+	root, err := readCIB(ctx)
+	if err != nil {
+		return false, fmt.Errorf("read whether %s is disabled: %w", resource, err)
+	}
+	return isDisabled(findResource(root, resource)), nil
+}
+
 // isDisabled reports whether an operator has stopped a resource, or the clone or group that contains it.
 func isDisabled(resource *etree.Element) bool {
 	for ; resource != nil; resource = resource.Parent() {
