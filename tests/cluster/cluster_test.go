@@ -271,7 +271,8 @@ func testPurge(t *testing.T, f *fixture) {
 	f.run(t, "db3", "pcs", "cluster", "destroy")
 	f.run(t, "db3", "env", "DEBIAN_FRONTEND=noninteractive", "apt-get", "purge", "-y", "holdfast-agents", "holdfast-cluster", "holdfast-crmbridge")
 	left := f.run(t, "db3", "sh", "-c", `for f in /etc/holdfast /usr/lib/ocf/resource.d/holdfast /usr/share/holdfast /usr/share/doc/holdfast* \
-		/var/lib/holdfast* /run/holdfast* /run/systemd/system/mariadb.service.d/*-holdfast.conf /etc/mysql/mariadb.conf.d/*holdfast*; do
+		/var/lib/holdfast* /run/holdfast* /run/systemd/system/mariadb.service.d/*-holdfast.conf /etc/mysql/mariadb.conf.d/*holdfast* \
+		/lib/systemd/system/*.service.d/*-holdfast.conf; do
 		[ ! -e "$f" ] || echo "$f"; done`)
 	if left = strings.TrimSpace(left); left != "" {
 		t.Errorf("these files are left:\n%s", left)

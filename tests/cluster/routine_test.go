@@ -38,6 +38,7 @@ func routineCases() []routineCase {
 		dataCases(),
 		recoveryCases(),
 		faultCases(),
+		corosyncCases(),
 		taskCases(),
 		twoFailureCases(),
 		operationCases(),
