@@ -26,7 +26,7 @@ func agentDefinition(a *agent) *ocf.Agent {
 			{Name: "start", Timeout: 120 * time.Second, Run: a.actionFunc((*call).start), IgnoreInvalidParameters: true},
 			{Name: "stop", Timeout: 120 * time.Second, Run: a.actionFunc((*call).stop), IgnoreInvalidParameters: true},
 			{Name: "status", Timeout: 60 * time.Second, Run: a.actionFunc((*call).monitor), IgnoreInvalidParameters: true},
-			{Name: "monitor", Timeout: 45 * time.Second, Interval: time.Second, Role: "Promoted", Run: a.actionFunc((*call).monitor), IgnoreInvalidParameters: true},
+			{Name: "monitor", Timeout: 90 * time.Second, Interval: time.Second, Role: "Promoted", Run: a.actionFunc((*call).monitor), IgnoreInvalidParameters: true},
 			{Name: "monitor", Timeout: 30 * time.Second, Interval: 3 * time.Second, Role: "Unpromoted"},
 			{Name: "promote", Timeout: time.Hour, Run: a.actionFunc((*call).promote), IgnoreInvalidParameters: true},
 			{Name: "demote", Timeout: 120 * time.Second, Run: a.actionFunc((*call).demote), IgnoreInvalidParameters: true},

@@ -37,7 +37,7 @@ accepts the parameters of ocf:heartbeat:IPaddr2, and selects the interface and t
 			{Name: "start", Timeout: 20 * time.Second, Run: a.start, IgnoreInvalidParameters: true},
 			{Name: "stop", Timeout: 20 * time.Second, Run: a.stop, IgnoreInvalidParameters: true},
 			{Name: "status", Timeout: 20 * time.Second, Interval: 10 * time.Second, Run: a.monitor, IgnoreInvalidParameters: true},
-			{Name: "monitor", Timeout: 45 * time.Second, Interval: time.Second, Run: a.monitorAndRestore, IgnoreInvalidParameters: true},
+			{Name: "monitor", Timeout: 90 * time.Second, Interval: time.Second, Run: a.monitorAndRestore, IgnoreInvalidParameters: true},
 			{Name: "validate-all", Timeout: 20 * time.Second, Run: a.validate},
 			{Name: endHandOverAction, Run: a.endHandOver, IgnoreInvalidParameters: true, Hidden: true},
 		},

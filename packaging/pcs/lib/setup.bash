@@ -279,7 +279,7 @@ server_parameters() {
 
 configure_server() {
   local parameters operations meta clone interval=${setting[DATABASE_MONITOR]}
-  local promoted=(op monitor "interval=${interval}s" timeout=45s role=Promoted)
+  local promoted=(op monitor "interval=${interval}s" timeout=90s role=Promoted)
   local unpromoted=(op monitor "interval=$((interval + 2))s" timeout=30s role=Unpromoted)
   mapfile -t parameters < <(server_parameters)
   # The two monitors need different intervals, because Pacemaker identifies a monitor by its
@@ -324,7 +324,7 @@ configure_floating_ip() {
   # nodad: otherwise the kernel checks whether another machine has the IPv6 address. A lost node can have it
   # until the node is fenced, and the start would fail on every other node.
   ! is_ipv6 "$2" || parameters+=(nodad=true)
-  rest=(op start timeout=20s op stop timeout=20s op monitor "interval=${setting[ADDRESS_MONITOR]}s" timeout=45s)
+  rest=(op start timeout=20s op stop timeout=20s op monitor "interval=${setting[ADDRESS_MONITOR]}s" timeout=90s)
   # requires=quorum: the floating IP moves before the lost node is fenced. This is safe for the
   # data, because Galera's own quorum decides which servers accept writes. The lost node is fenced
   # anyway.
