@@ -107,7 +107,6 @@ func convertLink(l *netlink.LinkAttrs) plan.Link {
 		Up:           l.RawFlags&unix.IFF_UP != 0,
 		Carrier:      l.OperState != netlink.OperDown && l.OperState != netlink.OperLowerLayerDown,
 		Loopback:     l.RawFlags&unix.IFF_LOOPBACK != 0,
-		Master:       l.MasterIndex,
 		NoARP:        l.RawFlags&unix.IFF_NOARP != 0,
 		HardwareAddr: l.HardwareAddr,
 	}

@@ -78,20 +78,6 @@ func TestReadNetwork(t *testing.T) {
 	}
 }
 
-// TestReadBridge: the ports of a bridge decide whether its clients run on this node.
-func TestReadBridge(t *testing.T) {
-	t.Parallel()
-	newTestNetwork(t)
-	ip(t, "link add br0 type bridge")
-	ip(t, "link set eth0 master br0")
-	n, err := netlinkKernel{}.Addresses(t.Context(), netip.IPv4Unspecified())
-	bridge, _ := n.Link("br0")
-	port, _ := n.Link("eth0")
-	if err != nil || !bridge.Virtual || bridge.Master != 0 || port.Master != bridge.Index {
-		t.Errorf("eth0 is not the port of a virtual link br0: %+v, %v", n.Links, err)
-	}
-}
-
 // TestInterruptedDump: a table that changes while the agent reads it is read again.
 func TestInterruptedDump(t *testing.T) {
 	for _, test := range []struct {

@@ -1,9 +1,6 @@
 package plan
 
-import (
-	"net/netip"
-	"slices"
-)
+import "net/netip"
 
 // IsHandingOver reports whether the floating IP ip has moved away from this node, but the node still serves its
 // open connections. For these, a loopback link has the address with a limited lifetime. An entry of an
@@ -24,13 +21,7 @@ func IsHandingOver(ip netip.Addr, n Network) bool {
 // through a router.
 func IsLocalClient(client, ip netip.Addr, n Network) bool {
 	link, ok := n.Link(n.linkTo(client))
-	return len(n.AddressesOf(client)) > 0 || ok && !n.reachesOtherMachines(link) && link.Name != n.linkTo(ip)
-}
-
-// reachesOtherMachines reports whether a link or one of its ports is physical. The kind of the link is not enough:
-// a bridge can connect only containers, or also a network card.
-func (n Network) reachesOtherMachines(link Link) bool {
-	return !link.Virtual || slices.ContainsFunc(n.Links, func(port Link) bool { return port.Master == link.Index && !port.Virtual })
+	return len(n.AddressesOf(client)) > 0 || ok && link.Virtual && link.Name != n.linkTo(ip)
 }
 
 // linkTo returns the link with the smallest network that contains ip, or "" if there is none. It ignores entries

@@ -10,8 +10,7 @@ type Link struct {
 	Up           bool // set up by the administrator
 	Carrier      bool // the operational state is neither DOWN nor LOWERLAYERDOWN
 	Loopback     bool
-	Virtual      bool // neither a network card nor a VLAN or bond; also the loopback link
-	Master       int  // the index of the bridge or bond of which the link is a port; 0 for none
+	Virtual      bool // for programs, containers and virtual machines on this node; also the loopback link
 	NoARP        bool
 	HardwareAddr []byte
 }

@@ -184,22 +184,17 @@ func FuzzFindPlace(f *testing.F) {
 	})
 }
 
-// TestIsLocalClient: containers use the network 192.168.144.128/25, which is a part of that of eth0. The bridge br0
-// has a network card and a virtual machine as its ports.
+// TestIsLocalClient: containers use the network 192.168.144.128/25, which is a part of that of eth0.
 func TestIsLocalClient(t *testing.T) {
 	n := testNetwork()
 	floatingIP := netip.MustParseAddr("192.168.144.2")
-	n.Links = append(n.Links,
-		Link{Index: 4, Name: "docker0", Virtual: true}, Link{Index: 5, Name: "veth0", Virtual: true, Master: 4},
-		Link{Index: 6, Name: "br0", Virtual: true}, Link{Index: 7, Name: "vnet0", Virtual: true, Master: 6}, Link{Index: 8, Name: "eth2", Master: 6})
+	n.Links = append(n.Links, Link{Name: "docker0", Virtual: true})
 	n.Addresses = append(n.Addresses,
 		Address{Prefix: netip.MustParsePrefix("192.168.144.129/25"), Link: "docker0"},
-		Address{Prefix: netip.MustParsePrefix("192.168.146.1/24"), Link: "br0"},
 		Address{Prefix: netip.MustParsePrefix("192.168.145.1/24"), Link: "eth1"},
 		Address{Prefix: netip.PrefixFrom(floatingIP, 32), Link: "lo", Temporary: true})
 	for client, want := range map[string]bool{
 		"127.0.0.1": true, "192.168.144.1": true, "192.168.144.130": true, "192.168.144.9": false, "192.168.145.9": false, "198.51.100.7": false,
-		"192.168.146.1": true, "192.168.146.9": false,
 	} {
 		if got := IsLocalClient(netip.MustParseAddr(client), floatingIP, n); got != want {
 			t.Errorf("IsLocalClient(%s) = %t", client, got)
