@@ -92,6 +92,14 @@ func TestClusterChecks(t *testing.T) {
 		{"a monitor with a long interval", changeOperation("vip", "monitor", "", func(x *cib.Schedule) { x.Interval = time.Minute }), Warning, "every 1m0s"},
 		{"an unmonitored promoted server", changeOperation("galera", "monitor", "Promoted", func(x *cib.Schedule) { x.Role = "Unpromoted" }), Error, "role=Promoted"},
 		{"a monitor with a long timeout", changeOperation("galera", "monitor", "Promoted", func(x *cib.Schedule) { x.Timeout = 10 * time.Minute }), Warning, "has a timeout of 10m0s"},
+		{"a monitor that waits for events", func(s *cib.State) {
+			s.Resources[2].Provider = "holdfast"
+			changeOperation("galera", "monitor", "Promoted", func(x *cib.Schedule) { x.Timeout = 90 * time.Second })(s)
+		}, OK, ""},
+		{"the remedy lets a monitor wait for events", func(s *cib.State) {
+			s.Resources[1].Provider = "holdfast"
+			changeOperation("vip", "monitor", "", func(x *cib.Schedule) { x.Interval = time.Minute })(s)
+		}, Warning, "pcs resource update vip op monitor interval=1s timeout=90s"},
 		{"a stop with a short timeout", changeOperation("galera", "stop", "", func(x *cib.Schedule) { x.Timeout = 0 }), Warning, "the operation stop of galera has a timeout of only 20s"},
 		{"a promote with a short timeout", changeOperation("galera", "promote", "", func(x *cib.Schedule) { x.Timeout = time.Minute }), Warning, "pcs resource update galera op promote timeout=3600s"},
 		{"a stop with the timeout of op_defaults", func(s *cib.State) {

@@ -78,6 +78,11 @@ func checkMonitor(s cib.State, r cib.Resource, role string, longest time.Duratio
 		kind = "stonith"
 	}
 	remedy := fmt.Sprintf("pcs %s update %s op monitor interval=%s timeout=30s", kind, r.ID, better)
+	// The monitors of our agents use a long timeout to wait for events, and report a hang before it.
+	waitsForEvents := r.Provider == "holdfast"
+	if waitsForEvents {
+		remedy = fmt.Sprintf("pcs resource update %s op monitor interval=1s timeout=90s", r.ID)
+	}
 	if role == "Promoted" {
 		remedy += " role=Promoted"
 	}
@@ -95,7 +100,7 @@ func checkMonitor(s cib.State, r cib.Resource, role string, longest time.Duratio
 	if monitor.Interval > longest {
 		found = append(found, Finding{name, Warning, fmt.Sprintf("%s is only monitored every %v, so a failure can remain undetected for that long", r.ID, monitor.Interval), remedy})
 	}
-	if timeout := operationTimeout(s, monitor); timeout > 6*maxMonitorInterval {
+	if timeout := operationTimeout(s, monitor); timeout > 6*maxMonitorInterval && !waitsForEvents {
 		found = append(found, Finding{name, Warning, fmt.Sprintf("the monitor of %s has a timeout of %v: if the resource hangs, Pacemaker detects it only after this timeout", r.ID, timeout), remedy})
 	}
 	return found
