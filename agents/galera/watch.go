@@ -44,10 +44,21 @@ func (a *agent) watchServer(ctx context.Context, req *ocf.Request) (longpoll.Eve
 	a.watcher = c.watcher
 	ctx, cancel := context.WithCancel(ctx)
 	if c.node != "" { // Pacemaker has passed the name
-		// After an error, the next monitor connects again.
-		go func() { _ = c.cluster.KeepStatus(ctx, c.node, c.resource) }()
+		go c.keepStatus(ctx)
 	}
 	return serverEvents{c, cancel}, nil
+}
+
+// keepStatus runs KeepStatus until ctx ends, and again after each error. Without promotion scores,
+// Pacemaker would demote the servers long before the next monitor begins.
+func (c *call) keepStatus(ctx context.Context) {
+	for ctx.Err() == nil {
+		_ = c.cluster.KeepStatus(ctx, c.node, c.resource) // fails, for example, while the CIB manager restarts
+		select {
+		case <-ctx.Done():
+		case <-time.After(checkInterval):
+		}
+	}
 }
 
 // Wait implements [longpoll.Events]. It returns nil when the monitor should check the server: after

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"testing"
+	"testing/synctest"
 
 	"holdfast/ocf"
 )
@@ -65,4 +66,28 @@ func TestWatchWithoutServer(t *testing.T) {
 	if _, err := newSimulation(t).node("db1").watch(t); !errors.Is(err, errServerEnded) {
 		t.Errorf("got the error %v", err)
 	}
+}
+
+// unreachableCIB is a cluster whose CIB refuses each connection.
+type unreachableCIB struct {
+	Cluster
+	attempts int
+}
+
+func (u *unreachableCIB) KeepStatus(context.Context, string, string) error {
+	u.attempts++
+	return errors.New("connection refused")
+}
+
+// TestKeepStatusConnectsAgain: a monitor waits for a minute, which is too long without promotion scores.
+func TestKeepStatusConnectsAgain(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithTimeout(t.Context(), checkInterval*5/2)
+		defer cancel()
+		cluster := &unreachableCIB{}
+		(&call{deps: deps{cluster: cluster}}).keepStatus(ctx)
+		if cluster.attempts != 3 {
+			t.Errorf("connected %d times, want 3", cluster.attempts)
+		}
+	})
 }
