@@ -313,6 +313,7 @@ func (h host) startServers(ctx context.Context, r restoration) error {
 		}
 		if isStandby {
 			h.printf("%s was already in standby, and stays in standby; to start its server, run: pcs node unstandby %s", h.node, h.node)
+			h.printf("keep the replaced data until the server has joined the cluster")
 			return nil
 		}
 	}
