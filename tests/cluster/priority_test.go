@@ -29,7 +29,7 @@ func withHighPriority(t *testing.T) string {
 const smallGCache = "16M"
 
 // comparisonNote is for the results that were measured on a lab from startComparisonLab.
-const comparisonNote = "The running servers and the client had a higher priority than the rest of the lab. " +
+const comparisonNote = "The running servers, Pacemaker, crmbridge and the client had a higher priority than the rest of the lab. " +
 	"The servers had GCACHE_SIZE=" + smallGCache + "."
 
 // startComparisonLab starts a lab with crmbridge, whose nodes delay each other as little as possible.
@@ -40,14 +40,14 @@ func startComparisonLab(t *testing.T) *fixture {
 	t.Setenv("GCACHE_SIZE", smallGCache)
 	f := startLab(t)
 	f.installCrmbridge(t)
-	f.prioritizeServers(t)
+	f.prioritizeNodes(t)
 	return f
 }
 
-// prioritizeServers gives a high priority to the running servers, and to those that start later.
-func (f *fixture) prioritizeServers(t *testing.T) {
+// prioritizeNodes gives a high priority to the servers, Pacemaker and crmbridge, also after a boot.
+func (f *fixture) prioritizeNodes(t *testing.T) {
 	t.Helper()
-	script, err := os.ReadFile("../lab/prioritize-server")
+	script, err := os.ReadFile("../lab/prioritize-node")
 	if err != nil {
 		t.Fatal(err)
 	}
