@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -97,6 +98,24 @@ func (c *cluster) setVariantOrRestart(ctx context.Context, v lab.Variant) (dataK
 		return false, err
 	}
 	return false, c.setVariant(ctx, v)
+}
+
+// prioritizeNodes keeps a node that boots after the next fault from delaying the other nodes. A server
+// that starts later gets no priority: the heartbeat agent does not use mariadb.service, so only our
+// agent would gain.
+func (c *cluster) prioritizeNodes(ctx context.Context) error {
+	script, err := os.ReadFile("tests/lab/prioritize-node")
+	if err != nil {
+		return fmt.Errorf("prioritize the nodes: %w", err)
+	}
+	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
+	for _, node := range lab.NodeNames() {
+		if _, err := c.lab.ExecInput(ctx, node, bytes.NewReader(script), "sh", "-s", "once"); err != nil {
+			return fmt.Errorf("prioritize %s: %w", node, err)
+		}
+	}
+	return nil
 }
 
 // stop ends the lab.

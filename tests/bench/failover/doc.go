@@ -16,6 +16,9 @@
 // and every second round has the reverse order, so that a slow change of the machine's load affects all
 // alike.
 //
+// All nodes share the processors of one machine. So in each variant, the client and the servers that run
+// before a fault have a higher priority than a node that boots (tests/lab/prioritize-node).
+//
 // If the service does not recover within 60 s, this is a result. If the cluster does not recover by
 // itself, its resources are created again, outside of the measured time. Then the rows are verified.
 //

@@ -21,13 +21,18 @@ import (
 const (
 	chaosProgram  = "build/bin/chaos"
 	labctlProgram = "build/bin/labctl"
-	// monitorCycle is the longest time between the starts of two monitors: our agents wait for events for
-	// 15 s, and Pacemaker runs the next monitor a second later. A random delay up to this time makes each
-	// moment of the cycle equally likely for a fault.
-	monitorCycle = 16 * time.Second
-	attempts     = 3 // to inject a fault
-	stopTimeout  = time.Minute
+	attempts      = 3 // to inject a fault
+	stopTimeout   = time.Minute
 )
+
+// monitorCycle returns the time between the starts of two monitors of a promoted server. A random delay
+// up to this time makes each moment of the cycle equally likely for a fault.
+func monitorCycle(v lab.Variant) time.Duration {
+	if v == lab.HeartbeatDefault || v == lab.HeartbeatTuned {
+		return 10 * time.Second // or a tenth of it
+	}
+	return 61 * time.Second // our agents wait for 60 s, and the next monitor starts a second later
+}
 
 // measure injects the fault of a repetition and returns the run of chaos, which has one result. If
 // the cluster does not recover by itself, measure repairs it and then searches for lost writes again.
@@ -90,7 +95,10 @@ func (c *cluster) repairAndVerify(ctx context.Context, v lab.Variant, f *result.
 // inject waits for a random time up to monitorCycle, and then runs chaos with the fault. chaos
 // also writes its results to dir.
 func (c *cluster) inject(ctx context.Context, r repetition, dir string) (result.Run, error) {
-	if !wait.For(ctx, rand.N(monitorCycle)) {
+	if err := c.prioritizeNodes(ctx); err != nil {
+		return result.Run{}, err
+	}
+	if !wait.For(ctx, rand.N(monitorCycle(r.variant))) {
 		return result.Run{}, context.Cause(ctx)
 	}
 	return c.runChaos(ctx, "run", r.fault, "--address", lab.FloatingIP, "--target", "lab", "--labctl", labctlProgram+" --state "+c.lab.State(),
@@ -101,22 +109,22 @@ func (c *cluster) inject(ctx context.Context, r repetition, dir string) (result.
 // printed the result of one repetition. The exit status does not matter, because lost writes are a
 // result, too.
 func (c *cluster) runChaos(ctx context.Context, args ...string) (result.Run, error) {
-	args = append([]string{chaosProgram}, args...)
+	command := args[0]
+	// The script also gives chaos a session of its own, so a Ctrl-C does not reach chaos twice. The
+	// second signal would leave the fault injected.
+	args = append([]string{"tests/lab/with-high-priority", chaosProgram}, args...)
 	for _, n := range lab.Nodes() {
 		args = append(args, "--node", n.Name+"="+n.Address)
 	}
 	cmd := c.lab.Client(ctx, append(args, "--output", "json")...)
 	cmd.Env = append(os.Environ(), "CHAOS_PASSWORD="+chaosPassword)
 	cmd.Stderr = c.progress
-	// Its own process group, so that a Ctrl-C does not reach chaos twice: the second signal would
-	// leave the fault injected.
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) }
 	cmd.WaitDelay = stopTimeout
 	out, failed := cmd.Output()
 	var run result.Run
 	if err := json.Unmarshal(out, &run); err != nil || len(run.Faults) != 1 {
-		return run, fmt.Errorf("chaos %s has no result: %w", args[1], errors.Join(failed, err))
+		return run, fmt.Errorf("chaos %s has no result: %w", command, errors.Join(failed, err))
 	}
 	return run, nil
 }

@@ -54,7 +54,7 @@ func estimate(todo []repetition, current lab.Variant) time.Duration {
 	const (
 		newCluster = 4 * time.Minute
 		change     = time.Minute // to another variant
-		usual      = 45 * time.Second
+		usual      = 40 * time.Second
 		// The heartbeat agents do not detect a hung server within a minute, and bootstrap slowly.
 		slow = 2 * time.Minute
 	)
@@ -73,6 +73,7 @@ func estimate(todo []repetition, current lab.Variant) time.Duration {
 		} else {
 			total += usual
 		}
+		total += monitorCycle(r.variant) / 2
 	}
 	return total
 }
