@@ -58,8 +58,12 @@ bash -ex commands </dev/null`
 // heartbeatCommands is a program for sed. It selects the commands that configure Pacemaker, but not
 // those for fencing, which is configured already and whose passwords are not printed. It removes
 // the parameter end_connections, which ocf:heartbeat:IPaddr2 does not have.
+//
+// Of the timeout of a monitor, our agents use 60 s to wait for events. The heartbeat agents get only
+// the other 30 s, because they detect a hung server by this timeout.
 const heartbeatCommands = `/^pcs cluster cib /,$ {
-	/ stonith /d; / fence-/d; s/ocf:holdfast:/ocf:heartbeat:/; s/ end_connections=true//; p
+	/ stonith /d; / fence-/d; s/ocf:holdfast:/ocf:heartbeat:/; s/ end_connections=true//
+	s/ timeout=90s/ timeout=30s/; p
 }`
 
 // SetAgents replaces the resource agents of a running cluster. It deletes the resources, which
