@@ -74,7 +74,7 @@ func seconds(m result.Milliseconds) string {
 // formatReadme returns the text for the README, with the medians.
 func formatReadme(rows []row, c conditions) string {
 	var out strings.Builder
-	out.WriteString("The same faults with the heartbeat agents, on the same nodes and with the same settings of Corosync and Galera. " +
+	out.WriteString("A comparison with the heartbeat agents, on the same nodes and with the same settings of Corosync and Galera. " +
 		"Each\nfigure is a median:\n\n" +
 		"| fault | heartbeat agents, monitors every 10 s | heartbeat agents, settings of Holdfast | Holdfast |\n|---|---|---|---|\n")
 	for i, w := range rows {
