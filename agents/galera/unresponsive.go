@@ -152,7 +152,7 @@ const lastWriteTimeout = 100 * time.Millisecond
 func (c *call) publishHang(ctx context.Context, text string, blocked mariadb.BlockedThreads, sinceWrite time.Duration) {
 	since := c.clock.Now()
 	if c.publishedHealth(ctx) != text {
-		if sinceWrite >= answerTimeout && len(blocked) > 0 {
+		if sinceWrite >= noWriteLimit && len(blocked) > 0 {
 			since = since.Add(-sinceWrite)
 		}
 		c.journalServerEvent(ctx, mariadb.EventHangs, since)

@@ -91,6 +91,8 @@ func TestHangIsJournaledWithLastWrite(t *testing.T) {
 	}{
 		"no free connection": {
 			refused: always, diskStalled: true, sinceWrite: 500 * time.Millisecond, state: healthDiskStalled, fromLastWrite: true},
+		"no free connection, detected within a second of the last write": {
+			refused: always, diskStalled: true, sinceWrite: 250 * time.Millisecond, state: healthDiskStalled, fromLastWrite: true},
 		"timeouts": {
 			timeouts: 2, diskStalled: true, sinceWrite: 2 * time.Second, state: healthNoAnswer, fromLastWrite: true},
 		"timeouts, and the server writes": {
