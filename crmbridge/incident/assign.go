@@ -40,8 +40,11 @@ func (g *grouper) endFailures(e Event) {
 // assign creates one and returns it in unreported. That incident lasts until the failure has ended.
 // Further failures in that time belong to it, too (see includes).
 func (g *grouper) assign(others []Event) (unreported []*group) {
-	for _, e := range others {
+	for i, e := range others {
 		f, isFailure := g.failures[e]
+		if !isFailure {
+			f.end = findReconnection(e, others[i+1:])
+		}
 		owner := g.incidentOf(e, f)
 		if owner == nil && isFailure {
 			if n := len(unreported); n == 0 || !unreported[n-1].includes(e, f) {
@@ -58,6 +61,21 @@ func (g *grouper) assign(others []Event) (unreported []*group) {
 		}
 	}
 	return unreported
+}
+
+// findReconnection returns the first of the later events in which Corosync regains the link, the node
+// or the quorum whose loss e reports; the zero Event if there is none.
+func findReconnection(e Event, later []Event) Event {
+	kind, isLoss := map[Kind]Kind{LinkDown: LinkUp, NodeLeft: NodeJoined, QuorumLost: QuorumGained}[e.Kind]
+	if !isLoss {
+		return Event{}
+	}
+	for _, o := range later {
+		if o.Kind == kind && o.Node == e.Node {
+			return o
+		}
+	}
+	return Event{}
 }
 
 // lastMessages returns the events in which the server of a failure e lost its peers shortly before. It could
@@ -119,7 +137,7 @@ func (g *group) addEnd(end Event) {
 func isDown(end Event, at time.Time) bool { return end.Kind == "" || !end.At.Wall.Before(at) }
 
 // incidentOf returns the incident that e, an event of another source than the CIB, belongs to; nil
-// if there is none. If e is a failure, f describes it; otherwise f is the zero value.
+// if there is none. If e is a failure, f describes it; otherwise f has at most the event that ended e.
 //
 //   - The failure of a resource belongs to the incident in which Pacemaker detected it. During an
 //     operation, the agent can also handle a failure itself; then it is like any other event.
@@ -207,8 +225,8 @@ func (c eventCause) isAbout(node, resource string) bool {
 // hasSign reports whether the event e, from another source than the CIB, is an early sign of the
 // cause c. For a failure this is, for example, the loss of Corosync's token shortly before. If
 // Pacemaker acted for an unknown reason (ClusterDecision), it is the start of that transition. If e
-// is a failure that has ended, end is the event that ended it, otherwise the zero Event: a cause
-// that the CIB reported after end is another failure.
+// is a failure or a loss in Corosync that has ended, end is the event that ended it, otherwise the
+// zero Event: a cause that the CIB reported after end is another failure.
 func (c eventCause) hasSign(e, end Event) bool {
 	limit, late := clockSlack, c.event.At.Wall.Sub(e.At.Wall)
 	switch e.Kind {
