@@ -288,7 +288,7 @@ func (t *translator) patchEvents(o observation, c cibPatch) []incident.Event {
 		t.cib.joining = !t.cib.members[t.node]
 		return markInitial(events, t.isPastWhileJoining)
 	}
-	return events
+	return t.dropOutdatedLosses(events)
 }
 
 // applyChanges stores changes of the CIB, and returns their events. version is the version of the

@@ -97,6 +97,25 @@ func (t *translator) isPastWhileJoining(e incident.Event) bool {
 	return e.Kind != incident.NodeChanged || e.Node != t.node
 }
 
+// dropOutdatedLosses removes the lost nodes from the events of a patchset if they are a majority
+// that includes this node. When two partitions merge, the DC of the smaller one can still write the
+// membership that it had before. But the nodes of the larger one have served clients all the time.
+func (t *translator) dropOutdatedLosses(events []incident.Event) []incident.Event {
+	isLoss := func(e incident.Event) bool {
+		return e.Kind == incident.NodeChanged && !e.State.Member && e.State != (incident.NodeState{})
+	}
+	var lost []string
+	for _, e := range events {
+		if isLoss(e) {
+			lost = append(lost, e.Node)
+		}
+	}
+	if 2*len(lost) <= len(t.cib.names) || !slices.Contains(lost, t.node) {
+		return events
+	}
+	return slices.DeleteFunc(events, isLoss)
+}
+
 // markInitial marks the events for which old returns true as initial state, and drops the failed
 // operations among them. A joining node receives the history of all peers at once; those failures
 // are not new.

@@ -1,6 +1,7 @@
 package observe
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -58,5 +59,37 @@ func TestEventsOfAnotherCluster(t *testing.T) {
 	}
 	if name := translator.cib.nodeName("1"); name != "1" {
 		t.Errorf("a node of the previous cluster still has the name %s", name)
+	}
+}
+
+// TestStatesOfAMinority: after a flapping link, the DC of the smaller partition reports the nodes of
+// the larger one as lost. They have never left each other.
+func TestStatesOfAMinority(t *testing.T) {
+	three, five := []string{"db1", "db2", "db3"}, []string{"db1", "db2", "db3", "db4", "db5"}
+	for _, c := range []struct {
+		name        string
+		nodes, lost []string
+		want        int // events on db1
+	}{
+		{"a majority with this node", three, []string{"db1", "db3"}, 0},
+		{"a majority of five with this node", five, []string{"db1", "db3", "db4"}, 0},
+		{"this node has lost its peers", three, []string{"db2", "db3"}, 2},
+		{"the peers have lost this node", three, []string{"db1"}, 1},
+		{"a minority with this node", five, []string{"db1", "db3"}, 2},
+	} {
+		translator := newTranslator("db1", fakeMachine{})
+		var patch cibPatch
+		for _, node := range c.nodes {
+			member := cib.NodeState{ID: node, Name: node, Member: true, Online: true, Join: "member", Expected: "member"}
+			translator.cib.store(member)
+			if slices.Contains(c.lost, node) {
+				lost := cib.NodeState{ID: node, Name: node, Join: "down", Expected: "member"}
+				patch.changes = append(patch.changes, cib.Change{Before: member, After: lost})
+			}
+		}
+		events := translator.patchEvents(observation{source: sourceCIB, received: time.Now(), what: patch}, patch)
+		if len(events) != c.want {
+			t.Errorf("%s: got the events %v, want %d", c.name, events, c.want)
+		}
 	}
 }
