@@ -107,17 +107,11 @@ func distanceOutside(at, from, to time.Time) time.Duration {
 	return 0
 }
 
-// matchingGap returns the measured interruption that overlaps most with the longest one in the
-// record, or the zero gap. If clients had no interruption, for example in a planned move, it can
-// return their longest time without an answer (longestPause).
+// matchingGap returns the measured interruption or pause that overlaps most with the longest
+// interruption in the record, or the zero gap.
 func (c *comparison) matchingGap() gap {
 	recorded := longestInterruption(*c.interruptionRecord)
-	from, to := recorded.From.At, recorded.To.At
-	g := c.overlappingGap(from, to)
-	if g == (gap{}) && c.longestPause.from.Before(to) && c.longestPause.to.After(from) {
-		return c.longestPause
-	}
-	return g
+	return c.overlappingGap(recorded.From.At, recorded.To.At)
 }
 
 // longestInterruption returns the longest interruption of a record, or the zero value.

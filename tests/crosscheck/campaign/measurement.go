@@ -12,6 +12,8 @@ const (
 	// interruptionThreshold is the shortest time without an answer that is an interruption. chaos
 	// has the same default.
 	interruptionThreshold = 100 * time.Millisecond
+	// minPause is the shortest time in which an answer is missing. The client writes every 10 ms.
+	minPause = 20 * time.Millisecond
 	// maxEffectDelay is the longest time from the injection to the interruption for a fault with
 	// interruptsAtOnce.
 	maxEffectDelay = time.Second
@@ -24,9 +26,7 @@ type measurement struct {
 	tookEffect   time.Time // when the fault took effect
 	effectSource string    // the source of tookEffect
 	gaps         []gap     // all interruptions
-	// longestPause is the longest time without an answer since the injection. It is set only if
-	// there was no interruption.
-	longestPause gap
+	pauses       []gap     // times without an answer that are too short for an interruption
 }
 
 // gap is a time in which a client got no answer to its writes.
@@ -49,7 +49,7 @@ const (
 // time is from the first source that has it: the node, the last answer, or the injection.
 func newMeasurement(f result.Fault, e expectation) measurement {
 	m := measurement{Fault: f, expectation: e, tookEffect: f.Injected, effectSource: fromInjection}
-	m.gaps, m.longestPause = interruptions(f)
+	m.gaps, m.pauses = interruptions(f)
 	if reported := m.mark(result.Struck); !reported.IsZero() {
 		m.tookEffect, m.effectSource = reported, fromNode
 	} else if e.interruptsAtOnce && len(m.gaps) > 0 && m.gaps[0].from.Sub(f.Injected) <= maxEffectDelay {
@@ -77,12 +77,11 @@ func (m measurement) mark(name string) time.Time {
 }
 
 // interruptions returns the interruptions after the injection for the client that opens a new
-// connection for each write. If there is none, it returns the longest time without an answer as
-// longestPause.
-func interruptions(f result.Fault) (gaps []gap, longestPause gap) {
+// connection for each write. It also returns the shorter times without an answer.
+func interruptions(f result.Fault) (gaps, pauses []gap) {
 	i := slices.IndexFunc(f.Clients, func(c result.Client) bool { return c.Kind == "new-connection" })
 	if i < 0 {
-		return nil, gap{}
+		return nil, nil
 	}
 	var answers []outage.Answer
 	var failed []time.Duration // the starts of the failed writes
@@ -106,10 +105,12 @@ func interruptions(f result.Fault) (gaps []gap, longestPause gap) {
 			gaps = append(gaps, newGap(g))
 		}
 	}
-	if len(gaps) == 0 && figures.Interruption != (outage.Gap{}) {
-		longestPause = newGap(figures.Interruption)
+	for _, g := range outage.Measure(observation, 0).Gaps {
+		if g.Length() >= minPause && g.Length() < interruptionThreshold {
+			pauses = append(pauses, newGap(g))
+		}
 	}
-	return gaps, longestPause
+	return gaps, pauses
 }
 
 // firstSteadyWrite returns the first write after the last failed one in a gap. If none failed, it
@@ -133,11 +134,11 @@ func firstSteadyWrite(answers []outage.Answer, failed []time.Duration, g outage.
 	return first
 }
 
-// overlappingGap returns the interruption that overlaps most with a period, or the zero gap.
+// overlappingGap returns the interruption or pause that overlaps most with a period, or the zero gap.
 func (m measurement) overlappingGap(from, to time.Time) gap {
 	var best gap
 	var longest time.Duration
-	for _, g := range m.gaps {
+	for _, g := range slices.Concat(m.gaps, m.pauses) {
 		begin, end := g.from, g.to
 		if from.After(begin) {
 			begin = from

@@ -135,6 +135,25 @@ func TestFloatingIPMovedTwice(t *testing.T) {
 	}
 }
 
+// TestPauseAfterInterruption checks that a short second interruption, as when a server joins, is
+// compared with the pause at that time.
+func TestPauseAfterInterruption(t *testing.T) {
+	f := powerCut()
+	f.Clients[0].Dots = nil
+	for ms := result.Milliseconds(-1000); ms < 30000; ms += 10 {
+		if ms <= 0 || ms >= 2000 && ms <= 5000 || ms >= 5090 {
+			f.Clients[0].Dots = append(f.Clients[0].Dots, result.Dot{At: ms, Verdict: "acknowledged"})
+		}
+	}
+	for from, want := range map[float64][]string{105: nil, 107: {extraInterruption}} {
+		r, back := nodeLostRecord(), pointAt(from+0.095)
+		r.Interruptions = append(r.Interruptions, incident.Interruption{From: pointAt(from), Address: back, To: back})
+		if got := kindsOf(compareOne(t, f, r)); !slices.Equal(got, want) {
+			t.Errorf("recorded from second %v: got %q, want %q", from, got, want)
+		}
+	}
+}
+
 // TestPauseBelowThreshold checks that a short recorded interruption is compared with the longest
 // time without an answer, if chaos measured no interruption.
 func TestPauseBelowThreshold(t *testing.T) {
