@@ -100,6 +100,7 @@ func (t *translator) isPastWhileJoining(e incident.Event) bool {
 // dropOutdatedLosses removes the lost nodes from the events of a patchset if they are a majority
 // that includes this node. When two partitions merge, the DC of the smaller one can still write the
 // membership that it had before. But the nodes of the larger one have served clients all the time.
+// A loss that Corosync confirms stays.
 func (t *translator) dropOutdatedLosses(events []incident.Event) []incident.Event {
 	isLoss := func(e incident.Event) bool {
 		return e.Kind == incident.NodeChanged && !e.State.Member && e.State != (incident.NodeState{})
@@ -113,7 +114,10 @@ func (t *translator) dropOutdatedLosses(events []incident.Event) []incident.Even
 	if 2*len(lost) <= len(t.cib.names) || !slices.Contains(lost, t.node) {
 		return events
 	}
-	return slices.DeleteFunc(events, isLoss)
+	return slices.DeleteFunc(events, func(e incident.Event) bool {
+		isNode := func(id uint32) bool { return t.corosync.names[id] == e.Node }
+		return isLoss(e) && slices.ContainsFunc(t.corosync.members, isNode)
+	})
 }
 
 // markInitial marks the events for which old returns true as initial state, and drops the failed

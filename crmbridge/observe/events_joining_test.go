@@ -69,17 +69,24 @@ func TestStatesOfAMinority(t *testing.T) {
 	for _, c := range []struct {
 		name        string
 		nodes, lost []string
-		want        int // events on db1
+		left        string // the Corosync membership
+		want        int    // events on db1
 	}{
-		{"a majority with this node", three, []string{"db1", "db3"}, 0},
-		{"a majority of five with this node", five, []string{"db1", "db3", "db4"}, 0},
-		{"this node has lost its peers", three, []string{"db2", "db3"}, 2},
-		{"the peers have lost this node", three, []string{"db1"}, 1},
-		{"a minority with this node", five, []string{"db1", "db3"}, 2},
+		{"a majority with this node", three, []string{"db1", "db3"}, "", 0},
+		{"a majority of five with this node", five, []string{"db1", "db3", "db4"}, "", 0},
+		{"one of them is really lost", five, []string{"db1", "db3", "db4", "db5"}, "db5", 1},
+		{"this node has lost its peers", three, []string{"db2", "db3"}, "", 2},
+		{"the peers have lost this node", three, []string{"db1"}, "", 1},
+		{"a minority with this node", five, []string{"db1", "db3"}, "", 2},
 	} {
 		translator := newTranslator("db1", fakeMachine{})
 		var patch cibPatch
-		for _, node := range c.nodes {
+		translator.corosync.names = map[uint32]string{}
+		for id, node := range c.nodes {
+			translator.corosync.names[uint32(id)] = node
+			if node != c.left {
+				translator.corosync.members = append(translator.corosync.members, uint32(id))
+			}
 			member := cib.NodeState{ID: node, Name: node, Member: true, Online: true, Join: "member", Expected: "member"}
 			translator.cib.store(member)
 			if slices.Contains(c.lost, node) {
