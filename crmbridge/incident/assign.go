@@ -226,7 +226,7 @@ func (c eventCause) isAbout(node, resource string) bool {
 // cause c. For a failure this is, for example, the loss of Corosync's token shortly before. If
 // Pacemaker acted for an unknown reason (ClusterDecision), it is the start of that transition. If e
 // is a failure or a loss in Corosync that has ended, end is the event that ended it, otherwise the
-// zero Event: a cause that the CIB reported after end is another failure.
+// zero Event: a cause that the CIB reported more than clockSlack after end is another failure.
 func (c eventCause) hasSign(e, end Event) bool {
 	limit, late := clockSlack, c.event.At.Wall.Sub(e.At.Wall)
 	switch e.Kind {
@@ -234,13 +234,14 @@ func (c eventCause) hasSign(e, end Event) bool {
 		isSame := c.event.Op.Key != "" && c.event.Op.Transition == e.Transition.Number
 		return c.kind == ClusterDecision && isSame && late >= 0 && late <= maxReaction
 	case DiskFull: // the agent notices a full disk within clockSlack
+	case TokenLost: // its node is the observer, not the node that has failed
 	case ProbeBad:
 		limit = maxReaction
 	case PeerSuspected, ViewChanged:
 		if c.event.Kind != NodeChanged { // a monitor detects late what the other servers have noticed
 			limit = maxReaction
 		}
-	case TokenLost, QuorumLost, NodeLeft, LinkDown, FencingRequested, FencingEnded, LastWrite:
+	case QuorumLost, NodeLeft, LinkDown, FencingRequested, FencingEnded, LastWrite:
 		if e.Node == c.event.Node {
 			limit = maxReaction
 		}

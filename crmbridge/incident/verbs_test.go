@@ -74,9 +74,12 @@ var verbs = map[string]func(e *Event, words []string){
 	"quorum+": setFields(QuorumGained, FromCorosync),
 	"link-":   setFields(LinkDown, FromJournal),
 	"link+":   setFields(LinkUp, FromJournal),
-	"token":   func(e *Event, w []string) { setFields(TokenLost, FromJournal)(e, nil); e.Silence = milliseconds(w[0]) },
-	"fence":   func(e *Event, w []string) { setFencing(e, FencingRequested, w) },
-	"fenced":  func(e *Event, w []string) { setFencing(e, FencingEnded, w) },
+	"token": func(e *Event, w []string) {
+		setFields(TokenLost, FromJournal)(e, []string{e.Observer})
+		e.Silence = milliseconds(w[0])
+	},
+	"fence":  func(e *Event, w []string) { setFencing(e, FencingRequested, w) },
+	"fenced": func(e *Event, w []string) { setFencing(e, FencingEnded, w) },
 	"fence-failed": func(e *Event, w []string) {
 		setFencing(e, FencingEnded, w)
 		e.Fencing.Failed, e.Fencing.Reason = true, "no device"
