@@ -146,7 +146,10 @@ func (m measurement) overlappingGap(from, to time.Time) gap {
 		if to.Before(end) {
 			end = to
 		}
-		if shared := end.Sub(begin); shared > longest {
+		shared := end.Sub(begin)
+		// Pauses are frequent, so one can overlap a little with any period.
+		isChance := g.length() < interruptionThreshold && 2*shared < min(g.length(), to.Sub(from))
+		if shared > longest && !isChance {
 			best, longest = g, shared
 		}
 	}

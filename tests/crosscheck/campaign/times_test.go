@@ -145,7 +145,7 @@ func TestPauseAfterInterruption(t *testing.T) {
 			f.Clients[0].Dots = append(f.Clients[0].Dots, result.Dot{At: ms, Verdict: "acknowledged"})
 		}
 	}
-	for from, want := range map[float64][]string{105: nil, 107: {extraInterruption}} {
+	for from, want := range map[float64][]string{105: nil, 105.08: {extraInterruption}, 107: {extraInterruption}} {
 		r, back := nodeLostRecord(), pointAt(from+0.095)
 		r.Interruptions = append(r.Interruptions, incident.Interruption{From: pointAt(from), Address: back, To: back})
 		if got := kindsOf(compareOne(t, f, r)); !slices.Equal(got, want) {
