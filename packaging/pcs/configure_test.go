@@ -277,6 +277,39 @@ echo 'wsrep_on = ON' >"$option_file"
 	}
 }
 
+// TestOptionsOfLinks: setup edits corosync.conf if one of two links differs from the settings. It reloads
+// the file after an edit, and if the running Corosync differs.
+func TestOptionsOfLinks(t *testing.T) {
+	t.Parallel()
+	const script = checkedNode + `running=$3
+say() { echo "$1"; }
+change() { if [ "$2" = sed ]; then "${@:2}"; else echo "$1"; fi; }
+count_links() { echo 2; }
+corosync-cmapctl() { printf 'totem.interface.%s (u32) = %s\n' 0.knet_pong_count 10 1.knet_pong_count "$running" 1.knet_link_priority 10; }
+update_links pong_count=10
+cat "$corosync_config"`
+	const (
+		oneLink = "\tknet_pong_count: 10"
+		before  = oneLink + "\n\tknet_pong_count: 1"
+		after   = oneLink + "\n" + oneLink
+		reload  = "Corosync's links changed: pong_count=10\n"
+	)
+	for _, test := range []struct{ name, config, running, want string }{
+		{"nothing to do", after, "10", after},
+		{"the second link differs", before, "1", reload + after},
+		{"interrupted before the reload", after, "1", reload + after},
+		{"an interrupted change is taken back", before, "10", reload + after},
+		{"a link that setup has not created", oneLink, "2",
+			"a link in FILE has no knet_pong_count; stop the cluster and run for each link, such as 0: pcs cluster link update 0 options pong_count=10\n" + oneLink},
+	} {
+		dir := t.TempDir()
+		out, err := exec.CommandContext(t.Context(), "bash", "-c", script, "test", dir, test.config, test.running).CombinedOutput()
+		if got := strings.ReplaceAll(string(out), filepath.Join(dir, "corosync.conf"), "FILE"); err != nil || got != test.want+"\n" {
+			t.Errorf("%s: %v\n%s\nwant\n%s", test.name, err, got, test.want)
+		}
+	}
+}
+
 // TestLinksOfCorosync: setup adds the links that only NODES has. pcs adds a node only with one address for each link.
 func TestLinksOfCorosync(t *testing.T) {
 	t.Parallel()

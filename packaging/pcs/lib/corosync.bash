@@ -4,12 +4,13 @@
 
 create_cluster() {
   local name addresses members=() links=() timing=("token=${setting[TOKEN]}" "consensus=${setting[CONSENSUS]}" "join=${setting[JOIN]}")
-  local options=(ping_interval=200 "ping_timeout=${setting[LINK_TIMEOUT]}" pong_count=1)
+  local options=(ping_interval=200 "ping_timeout=${setting[LINK_TIMEOUT]}" "pong_count=$(pong_count)")
   # Otherwise Corosync would add 650 ms to TOKEN for each node after the second.
   timing+=(token_coefficient=0)
   if [ -e "$corosync_config" ] && ! is_default_cluster; then
     start_cluster
     add_links "${options[@]}"
+    update_links "${options[@]}"
     update_timing "${timing[@]}"
     return
   fi
@@ -23,6 +24,11 @@ create_cluster() {
     pcs cluster setup "${setting[CLUSTER_NAME]}" "${members[@]}" \
     transport knet "${links[@]}" totem "${timing[@]}" --enable --start --wait=120
 }
+
+# pong_count prints the number of answers after which Corosync uses a link. A node that has lost its only
+# link stays out for two seconds; otherwise it would rejoin before the others have acted. Redundant links
+# return at once: their timeout is so short that one lost ping is enough to disable them.
+pong_count() { if [[ ${link_addresses[${nodes[0]}]} == *' '* ]]; then echo 1; else echo 10; fi; }
 
 # count_links prints the number of Corosync's links.
 count_links() { sed -nE 's/^[[:space:]]*(ring[0-7]_addr):.*/\1/p' "$corosync_config" | sort -u | wc -l; }
@@ -41,14 +47,31 @@ add_links() {
   done
 }
 
+# update_links OPTIONS...: changes the options of all links. pcs can do this only while the cluster is
+# stopped, but Corosync applies them when it reloads its file.
+update_links() {
+  local option name value links edits=() differ=()
+  links=$(count_links)
+  for option in "$@"; do
+    name=knet_${option%%=*} value=${option#*=}
+    if [ "$(grep -c "^[[:space:]]*$name:" "$corosync_config")" != "$links" ]; then
+      say "a link in $corosync_config has no $name; stop the cluster and run for each link, such as 0: pcs cluster link update 0 options $*"
+      return
+    elif [ "$(grep -c "^[[:space:]]*$name: $value\$" "$corosync_config")" != "$links" ]; then
+      edits+=(-e "s/$name:.*/$name: $value/") differ+=("$option")
+    elif [ "$(corosync-cmapctl totem.interface 2>/dev/null | grep -c "\.$name .* = $value\$")" != "$links" ]; then
+      differ+=("$option") # an interrupted run has changed only the file
+    fi
+  done
+  [ ${#edits[@]} -eq 0 ] || change "$corosync_config changed" sed -i "${edits[@]}" "$corosync_config"
+  [ ${#differ[@]} -eq 0 ] ||
+    change "Corosync's links changed: ${differ[*]}" sh -c 'pcs cluster sync corosync && pcs cluster reload corosync'
+}
+
 update_timing() {
-  local option differ=() current
+  local option differ=()
   for option in "$@"; do [ "$(totem "${option%%=*}")" = "${option#*=}" ] || differ+=("$option"); done
   [ ${#differ[@]} -eq 0 ] || change "Corosync's timing changed: ${differ[*]}" pcs cluster config update totem "${differ[@]}"
-  # pcs can change a link only while the cluster is stopped, so the operator must do it.
-  current=$(totem knet_ping_timeout)
-  [ "$current" = "${setting[LINK_TIMEOUT]}" ] ||
-    say "LINK_TIMEOUT=${setting[LINK_TIMEOUT]} differs from the value of the cluster (${current:-unset}); to apply the setting, stop the cluster and run for each link, such as 0: pcs cluster link update 0 options ping_timeout=${setting[LINK_TIMEOUT]}"
 }
 
 # start_cluster starts an existing cluster, for example after an interrupted setup. Then pcs may have
