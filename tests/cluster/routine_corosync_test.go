@@ -8,17 +8,71 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"holdfast/tests/lab"
 )
 
-// corosyncCases are failures of Corosync on a node that Pacemaker does not fence. The node must return
-// without an operator.
+// corosyncCases are failures of Corosync and of its links, and a change of its settings. A node that has
+// failed must return without an operator.
 func corosyncCases() []routineCase {
 	return []routineCase{
 		{name: "corosync-killed-unfenced", expected: "the node rejoins without a boot, and only one node keeps the floating IP", run: testCorosyncKilledWithoutFencing},
 		{name: "corosync-fails-at-boot", expected: "Corosync and Pacemaker start later, and the node rejoins", run: testCorosyncFailsAtBoot},
+		{name: "link-returns-at-once", expected: "a node whose link fails briefly stays out for two seconds, and then rejoins", run: testLinkReturnsAtOnce},
+		{name: "changed-link-timeout", expected: "setup changes LINK_TIMEOUT on all nodes, and restarts no server", run: testChangedLinkTimeout},
 	}
+}
+
+// testLinkReturnsAtOnce drops Corosync's packets on the node with the floating IP only until its links are
+// down, as a flapping cable does. The links must stay down long enough for Pacemaker to act. Fencing is
+// disabled, because it would end the node before its links return.
+func testLinkReturnsAtOnce(t *testing.T, f *fixture) {
+	const minDowntime = 1800 * time.Millisecond // ten pings, less one for the precision of knet's timers
+	victim, others := f.holder(t)
+	witness := others[0]
+	f.run(t, witness, "pcs", "property", "set", "stonith-enabled=false")
+	f.changeNode(t, victim, `nft 'table inet routine {
+			chain in { type filter hook input priority 0; udp dport 5405 drop; }
+			chain out { type filter hook output priority 0; udp dport 5405 drop; }
+		}'`, "nft delete table inet routine || true")
+	out := f.run(t, victim, "sh", "-ec", `links_are_down() { [ "$(corosync-cfgtool -s | grep -c disconnected)" = 2 ]; }
+		until links_are_down; do sleep 0.02; done
+		begin=$(date +%s%N)
+		nft delete table inet routine
+		while links_are_down; do sleep 0.02; done
+		echo $(($(date +%s%N) - begin))ns`)
+	f.undoChanges(t, victim)
+	if downtime, err := time.ParseDuration(strings.TrimSpace(out)); err != nil || downtime < minDowntime {
+		t.Errorf("a link was up again after %v (%v), want %v or more", downtime, err, minDowntime)
+	}
+	f.waitHealthy(t, witness)
+	f.waitSynced(t)
+	f.waitSingleHolder(t)
+	f.waitService(t, witness, "after the return of "+victim)
+	f.run(t, witness, "pcs", "property", "set", "stonith-enabled=true")
+}
+
+// testChangedLinkTimeout changes LINK_TIMEOUT in a running cluster, and changes it back. setup is killed
+// after each change.
+func testChangedLinkTimeout(t *testing.T, f *fixture) {
+	readTimeout := func(node string) string {
+		fields := strings.Fields(f.run(t, node, "corosync-cmapctl", "-g", "runtime.config.totem.interface.0.knet_ping_timeout"))
+		return fields[len(fields)-1]
+	}
+	servers, original := f.serverStartIDs(t), readTimeout("db1")
+	for _, timeout := range []string{"650", original} {
+		if err := f.runOnAllNodes(t.Context(), "sed", "-i", "s/^LINK_TIMEOUT=.*/LINK_TIMEOUT="+timeout+"/", "/etc/holdfast/cluster.conf"); err != nil {
+			t.Fatal(err)
+		}
+		t.Log(f.runWithTimeout(t, 2*defaultTimeout, "db1", "sh", "-ec", runWithKills, "sh", "holdfast-cluster setup"))
+		for _, node := range lab.NodeNames() {
+			if got := readTimeout(node); got != timeout {
+				t.Errorf("Corosync on %s has the link timeout %s, want %s", node, got, timeout)
+			}
+		}
+	}
+	f.checkServersNotRestarted(t, "after a change of LINK_TIMEOUT", servers)
 }
 
 // testCorosyncKilledWithoutFencing kills Corosync on the node with the floating IP. A node is pending too
@@ -31,10 +85,7 @@ func testCorosyncKilledWithoutFencing(t *testing.T, f *fixture) {
 	f.run(t, victim, "systemctl", "kill", "--kill-whom=main", "--signal=KILL", "corosync.service")
 	f.waitFloatingIPMoved(t, witness, victim)
 	f.waitReturnAfterCorosyncRestart(t, witness, victim)
-	waitUntil(t, f.timeout, "the floating IP on the interface of one node", func(ctx context.Context) (string, bool) {
-		holders := slices.DeleteFunc(lab.NodeNames(), func(node string) bool { return !f.hasAddress(ctx, node, lab.FloatingIP) })
-		return fmt.Sprint(holders), len(holders) == 1
-	})
+	f.waitSingleHolder(t)
 	f.waitService(t, witness, "after the return of "+victim)
 	f.run(t, witness, "pcs", "property", "set", "stonith-enabled=true")
 }
@@ -67,4 +118,13 @@ func (f *fixture) waitReturnAfterCorosyncRestart(t *testing.T, witness, victim s
 	})
 	f.waitHealthy(t, witness)
 	f.waitSynced(t)
+}
+
+// waitSingleHolder waits until exactly one node has the floating IP on its interface.
+func (f *fixture) waitSingleHolder(t *testing.T) {
+	t.Helper()
+	waitUntil(t, f.timeout, "the floating IP on the interface of one node", func(ctx context.Context) (string, bool) {
+		holders := slices.DeleteFunc(lab.NodeNames(), func(node string) bool { return !f.hasAddress(ctx, node, lab.FloatingIP) })
+		return fmt.Sprint(holders), len(holders) == 1
+	})
 }
