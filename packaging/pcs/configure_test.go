@@ -310,6 +310,28 @@ cat "$corosync_config"`
 	}
 }
 
+// TestPongCount: only a single link stays down after it has answered again.
+func TestPongCount(t *testing.T) {
+	t.Parallel()
+	const (
+		script   = checkedNode + `link_addresses[db1]=$3; pong_count`
+		oneLink  = "ring0_addr: 192.0.2.1"
+		twoLinks = oneLink + "\nring1_addr: 198.51.100.1"
+	)
+	for _, test := range []struct{ name, config, addresses, want string }{
+		{"a new cluster with one link", "", "192.0.2.1", "10"},
+		{"a new cluster with two links", "", "192.0.2.1 198.51.100.1", "1"},
+		{"one link", oneLink, "192.0.2.1", "10"},
+		{"setup will add a link", oneLink, "192.0.2.1 198.51.100.1", "1"},
+		{"a link that NODES does not have", twoLinks, "192.0.2.1", "1"},
+	} {
+		out, err := exec.CommandContext(t.Context(), "bash", "-c", script, "test", t.TempDir(), test.config, test.addresses).CombinedOutput()
+		if err != nil || string(out) != test.want+"\n" {
+			t.Errorf("%s: got %q, %v; want %s", test.name, out, err, test.want)
+		}
+	}
+}
+
 // TestLinksOfCorosync: setup adds the links that only NODES has. pcs adds a node only with one address for each link.
 func TestLinksOfCorosync(t *testing.T) {
 	t.Parallel()

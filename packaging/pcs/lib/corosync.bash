@@ -28,7 +28,12 @@ create_cluster() {
 # pong_count prints the number of answers after which Corosync uses a link. A node that has lost its only
 # link stays out for two seconds; otherwise it would rejoin before the others have acted. Redundant links
 # return at once: their timeout is so short that one lost ping is enough to disable them.
-pong_count() { if [[ ${link_addresses[${nodes[0]}]} == *' '* ]]; then echo 1; else echo 10; fi; }
+pong_count() { if has_redundant_links; then echo 1; else echo 10; fi; }
+
+# has_redundant_links succeeds if NODES has several links, or if somebody has added one with pcs.
+has_redundant_links() {
+  [[ ${link_addresses[${nodes[0]}]} == *' '* ]] || { [ -e "$corosync_config" ] && [ "$(count_links)" -gt 1 ]; }
+}
 
 # count_links prints the number of Corosync's links.
 count_links() { sed -nE 's/^[[:space:]]*(ring[0-7]_addr):.*/\1/p' "$corosync_config" | sort -u | wc -l; }
