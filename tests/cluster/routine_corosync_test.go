@@ -21,6 +21,7 @@ func corosyncCases() []routineCase {
 		{name: "corosync-fails-at-boot", expected: "Corosync and Pacemaker start later, and the node rejoins", run: testCorosyncFailsAtBoot},
 		{name: "link-returns-at-once", expected: "a node whose link fails briefly stays out for two seconds, and then rejoins", run: testLinkReturnsAtOnce},
 		{name: "changed-link-timeout", expected: "setup changes LINK_TIMEOUT on all nodes, and restarts no server", run: testChangedLinkTimeout},
+		{name: "redundant-link", expected: "setup adds a second link, and the loss of the first one changes nothing", run: testRedundantLink},
 	}
 }
 
@@ -73,6 +74,56 @@ func testChangedLinkTimeout(t *testing.T, f *fixture) {
 		}
 	}
 	f.checkServersNotRestarted(t, "after a change of LINK_TIMEOUT", servers)
+}
+
+// testRedundantLink adds a second link to a running cluster, as cluster.conf describes it. Then it drops
+// Corosync's packets on the first link of the node with the floating IP, and removes the second link again.
+func testRedundantLink(t *testing.T, f *fixture) {
+	const (
+		settings = "/etc/holdfast/cluster.conf"
+		addLink  = `sed -i.before -E '/^NODES=/s/db([0-9])=[0-9.]+/&,fd00:77::\1/g' ` + settings + `
+			token=$(sed -n 's/^TOKEN=//p' ` + settings + `)
+			sed -i "s/^LINK_TIMEOUT=.*/LINK_TIMEOUT=$((token - 100))/" ` + settings
+	)
+	setUp := func(when, wantPongCounts string) {
+		t.Helper()
+		f.run(t, "db1", "holdfast-cluster", "setup")
+		for _, node := range lab.NodeNames() {
+			out := f.run(t, node, "sh", "-c", `corosync-cmapctl totem.interface | sed -n 's/.*knet_pong_count .* = //p'`)
+			if got := strings.Join(strings.Fields(out), " "); got != wantPongCounts {
+				t.Errorf("%s: the links of %s have the pong counts %s, want %s", when, node, got, wantPongCounts)
+			}
+		}
+	}
+	f.measurePlannedMove(t)
+	holder, _ := f.holder(t)
+	servers := f.serverStartIDs(t)
+	for _, node := range lab.NodeNames() {
+		address := "fd00:77::" + strings.TrimPrefix(node, "db") + "/64 dev host0"
+		f.changeNode(t, node, "ip address add "+address+" nodad", "ip address delete "+address+" || true")
+		f.changeNode(t, node, addLink, "mv "+settings+".before "+settings+" || true")
+	}
+	setUp("with two links in NODES", "1 1")
+
+	begin := time.Now()
+	f.changeNode(t, holder, `nft 'table ip routine {
+			chain in { type filter hook input priority 0; udp dport 5405 drop; }
+			chain out { type filter hook output priority 0; udp dport 5405 drop; }
+		}'`, "nft delete table ip routine || true")
+	f.run(t, holder, "sh", "-ec", `until [ "$(corosync-cfgtool -s | grep -c disconnected)" = 2 ]; do sleep 0.1; done`)
+	f.waitHealthy(t, holder)
+	f.run(t, holder, "nft", "delete", "table", "ip", "routine")
+	f.run(t, holder, "sh", "-ec", `while corosync-cfgtool -s | grep -q disconnected; do sleep 0.1; done`)
+	f.checkInterruption(t, "without the first link", begin, 0)
+
+	if err := f.runOnAllNodes(t.Context(), "mv", settings+".before", settings); err != nil {
+		t.Fatal(err)
+	}
+	setUp("with a link that NODES does not have", "1 1")
+	f.run(t, "db1", "pcs", "cluster", "link", "remove", "1")
+	setUp("after the removal of the second link", "10")
+	f.undoAllChanges(t)
+	f.checkServersNotRestarted(t, "after the changes of the links", servers)
 }
 
 // testCorosyncKilledWithoutFencing kills Corosync on the node with the floating IP. A node is pending too
