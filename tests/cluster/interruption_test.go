@@ -121,14 +121,18 @@ func (f *fixture) measureSingleFailure(t *testing.T, failure failure, onHolder b
 	if !onHolder {
 		node, witness = witness, node
 	}
+	f.singleFailures[key] = f.measureFailureAndRecover(t, failure, node, witness)
+	return f.singleFailures[key]
+}
+
+// measureFailureAndRecover is measureFailure, and returns when the cluster is healthy again.
+func (f *fixture) measureFailureAndRecover(t *testing.T, failure failure, node, witness string) time.Duration {
+	t.Helper()
 	interruption := f.measureFailure(t, failure, node, witness)
-	if err := f.PlugInCable(t.Context(), node); err != nil {
-		t.Fatal(err)
-	}
+	plugInCable(t, f, node)
 	f.waitHealthy(t, witness)
 	f.waitSynced(t)
 	f.run(t, witness, "pcs", "resource", "cleanup") // reset the failcounts
 	f.waitHealthy(t, witness)
-	f.singleFailures[key] = interruption
 	return interruption
 }

@@ -20,6 +20,7 @@ func corosyncCases() []routineCase {
 		{name: "corosync-killed-unfenced", expected: "the node rejoins without a boot, and only one node keeps the floating IP", run: testCorosyncKilledWithoutFencing},
 		{name: "corosync-fails-at-boot", expected: "Corosync and Pacemaker start later, and the node rejoins", run: testCorosyncFailsAtBoot},
 		{name: "link-returns-at-once", expected: "a node whose link fails briefly stays out for two seconds, and then rejoins", run: testLinkReturnsAtOnce},
+		{name: "flapping-cable-on-dc", expected: "the service returns about as fast as if the cable had stayed out", run: testFlappingCableOnDC},
 		{name: "changed-link-timeout", expected: "setup changes LINK_TIMEOUT on all nodes, and restarts no server", run: testChangedLinkTimeout},
 		{name: "redundant-link", expected: "setup adds a second link, and the loss of the first one changes nothing", run: testRedundantLink},
 	}
@@ -54,21 +55,59 @@ func testLinkReturnsAtOnce(t *testing.T, f *fixture) {
 	f.run(t, witness, "pcs", "property", "set", "stonith-enabled=true")
 }
 
+// testFlappingCableOnDC unplugs the cable of a node that is the DC and has the floating IP, each time just
+// long enough for Corosync to lose the link. This is the worst case, because the other nodes must elect a
+// DC before they can act, and the node is back by then.
+func testFlappingCableOnDC(t *testing.T, f *fixture) {
+	pause, err := time.ParseDuration(f.linkTimeout(t, "db1") + "ms")
+	if err != nil {
+		t.Fatal(err)
+	}
+	reference := f.measureFailureOfDC(t, failure{run: unplugCable})
+	for _, times := range []int{1, 5} {
+		flap := func(t *testing.T, f *fixture, node string) {
+			for range times {
+				unplugCable(t, f, node)
+				time.Sleep(pause)
+				plugInCable(t, f, node)
+				time.Sleep(pause)
+			}
+		}
+		duration := f.measureFailureOfDC(t, failure{run: flap})
+		f.compareInterruption(t, fmt.Sprintf("unplugged for %v, %d in a row", pause, times), interruption{duration, reference, "cable out"})
+	}
+}
+
+// measureFailureOfDC moves the floating IP to the DC, and measures a failure of this node.
+func (f *fixture) measureFailureOfDC(t *testing.T, failure failure) time.Duration {
+	t.Helper()
+	dc := f.designatedController(t, "db1")
+	if holder, _ := f.holder(t); holder != dc {
+		f.moveFloatingIPTo(t, dc)
+		f.waitService(t, dc, "on the DC")
+	}
+	_, others := f.holder(t)
+	return f.measureFailureAndRecover(t, failure, dc, others[0])
+}
+
+// linkTimeout returns the timeout of the first link that Corosync uses on a node, in milliseconds.
+func (f *fixture) linkTimeout(t *testing.T, node string) string {
+	t.Helper()
+	fields := strings.Fields(f.run(t, node, "corosync-cmapctl", "-g", "runtime.config.totem.interface.0.knet_ping_timeout"))
+	return fields[len(fields)-1]
+}
+
 // testChangedLinkTimeout changes LINK_TIMEOUT in a running cluster, and changes it back. setup is killed
 // after each change.
 func testChangedLinkTimeout(t *testing.T, f *fixture) {
-	readTimeout := func(node string) string {
-		fields := strings.Fields(f.run(t, node, "corosync-cmapctl", "-g", "runtime.config.totem.interface.0.knet_ping_timeout"))
-		return fields[len(fields)-1]
-	}
-	servers, original := f.serverStartIDs(t), readTimeout("db1")
+	servers, original := f.serverStartIDs(t), f.linkTimeout(t, "db1")
 	for _, timeout := range []string{"650", original} {
 		if err := f.runOnAllNodes(t.Context(), "sed", "-i", "s/^LINK_TIMEOUT=.*/LINK_TIMEOUT="+timeout+"/", "/etc/holdfast/cluster.conf"); err != nil {
 			t.Fatal(err)
 		}
 		t.Log(f.runWithTimeout(t, 2*defaultTimeout, "db1", "sh", "-ec", runWithKills, "sh", "holdfast-cluster setup"))
 		for _, node := range lab.NodeNames() {
-			if got := readTimeout(node); got != timeout {
+			if got := f.linkTimeout(t, node); got != timeout {
 				t.Errorf("Corosync on %s has the link timeout %s, want %s", node, got, timeout)
 			}
 		}

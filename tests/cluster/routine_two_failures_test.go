@@ -30,11 +30,7 @@ func twoFailureCases() []routineCase {
 			f.run(t, node, "systemctl", "kill", "--signal=STOP", "mariadb")
 		}},
 		powerCut,
-		{"cable-out", func(t *testing.T, f *fixture, node string) {
-			if err := f.UnplugCable(t.Context(), node); err != nil {
-				t.Fatal(err)
-			}
-		}},
+		{"cable-out", unplugCable},
 	}
 	var cases []routineCase
 	add := func(first, second failure, onHolder bool) {
@@ -53,6 +49,20 @@ func twoFailureCases() []routineCase {
 		add(first, powerCut, false)
 	}
 	return append(cases, routineCase{name: "standby-off-then-power-cut", expected: "the service returns when the node with the power cut has booted", run: testPowerCutWithNodeOff})
+}
+
+func unplugCable(t *testing.T, f *fixture, node string) {
+	t.Helper()
+	if err := f.UnplugCable(t.Context(), node); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func plugInCable(t *testing.T, f *fixture, node string) {
+	t.Helper()
+	if err := f.PlugInCable(t.Context(), node); err != nil {
+		t.Fatal(err)
+	}
 }
 
 // addInvalidOption gives a node's server an option with which it cannot start again. A running
@@ -92,9 +102,7 @@ func testTwoFailures(t *testing.T, f *fixture, first, second failure, onHolder b
 	if now := f.serverPID(t, survivor); now != server {
 		t.Errorf("the server of %s was restarted: process %s, was %s", survivor, now, server)
 	}
-	if err := f.PlugInCable(t.Context(), node); err != nil {
-		t.Fatal(err)
-	}
+	plugInCable(t, f, node)
 	f.waitPromoted(t, survivor, survivor, node)
 }
 
