@@ -74,14 +74,10 @@ func TestWriteRecordings(t *testing.T) {
 			f.waitHealthy(t, witness)
 		}, nil},
 		{"cable-out", func(t *testing.T, f *fixture, victim, witness string) {
-			if err := f.UnplugCable(t.Context(), victim); err != nil {
-				t.Fatal(err)
-			}
+			unplugCable(t, f, victim)
 			f.waitFloatingIPMoved(t, witness, victim)
 			f.waitIdle(t, witness)
-			if err := f.PlugInCable(t.Context(), victim); err != nil {
-				t.Fatal(err)
-			}
+			plugInCable(t, f, victim)
 			f.waitHealthy(t, witness)
 		}, nil},
 		{"quorum-lost", func(t *testing.T, f *fixture, _, witness string) {

@@ -51,15 +51,11 @@ func testAllCablesUnplugged(t *testing.T, f *fixture) {
 	}
 	before := countAll()
 	for _, node := range lab.NodeNames() {
-		if err := f.UnplugCable(t.Context(), node); err != nil {
-			t.Fatal(err)
-		}
+		unplugCable(t, f, node)
 	}
 	time.Sleep(30 * time.Second) // duration of the fault
 	for _, node := range lab.NodeNames() {
-		if err := f.PlugInCable(t.Context(), node); err != nil {
-			t.Fatal(err)
-		}
+		plugInCable(t, f, node)
 	}
 	f.waitHealthy(t, "db1")
 	f.waitSynced(t)
