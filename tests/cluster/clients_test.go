@@ -31,6 +31,9 @@ const (
 	// clientsLimit is the wait that no example client should exceed. The table marks the faults in which one
 	// does. The test does not fail, because the machine may be busy.
 	clientsLimit = 2500 * time.Millisecond
+	// clientsInterval is the time between two writes of each client. With their default of 10 ms, the clients
+	// of chaos itself and the examples together overload the servers on a slow machine, even without a fault.
+	clientsInterval = 50 * time.Millisecond
 )
 
 // TestClients injects all single faults and planned moves while the example clients and a naive
@@ -47,7 +50,7 @@ func TestClients(t *testing.T) {
 		t.Fatal(err)
 	}
 	names := []string{"pymysql", "mysqlclient", "sqlalchemy", "golang", "java", naiveClient}
-	options := ""
+	options := fmt.Sprintf(" --interval %v --direct %[1]v", clientsInterval)
 	for _, name := range names {
 		options += fmt.Sprintf(" --client '%s=%s'", name, strings.Join(commands[name], " "))
 	}
@@ -58,9 +61,12 @@ func TestClients(t *testing.T) {
 	if err := os.RemoveAll(dir); err != nil { // from an earlier run
 		t.Fatal(err)
 	}
+	t.Setenv("GCACHE_SIZE", smallGCache)
 	f := startLab(t)
+	f.prioritizeNodes(t)
 	f.setHandOver(t, clientsHandOver)
-	if err := newChaosDir(t, f).injectFaults(t, f, "chaos run "+strings.Join(faults, " ")+options+" --out "+dir); err != nil {
+	command := withHighPriority(t) + " chaos run " + strings.Join(faults, " ") + options + " --out " + dir
+	if err := newChaosDir(t, f).injectFaults(t, f, command); err != nil {
 		t.Errorf("chaos ended with %v", err)
 	}
 	all, err := result.ReadRepetitions(dir, "*")
@@ -87,7 +93,7 @@ func TestClients(t *testing.T) {
 	publish(t, clientsGuide, "clients", "clients-test", "\n"+table+"\n")
 }
 
-// describeClientsTest returns the text above the table: the relevant setting of the cluster, and when and
+// describeClientsTest returns the text above the table: the relevant settings of the lab, and when and
 // with which versions chaos wrote the results in dir.
 func describeClientsTest(t *testing.T, dir string) string {
 	t.Helper()
@@ -95,6 +101,8 @@ func describeClientsTest(t *testing.T, dir string) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return fmt.Sprintf("The cluster had the setting `HAND_OVER=%.0f`, so that a planned move ends no connection.\n%s\n",
-		clientsHandOver.Seconds(), figures.MeasuredWith(run.Started, run.Versions))
+	return fmt.Sprintf("The cluster had the setting `HAND_OVER=%.0f`, so that a planned move ends no connection.\n"+
+		"All nodes shared one machine. So that they delay each other less, the running servers, Pacemaker and the clients\n"+
+		"had a higher priority than a node that boots, and the servers had `GCACHE_SIZE=%s`.\n%s\n",
+		clientsHandOver.Seconds(), smallGCache, figures.MeasuredWith(run.Started, run.Versions))
 }
