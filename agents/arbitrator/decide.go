@@ -2,7 +2,7 @@ package main
 
 import "time"
 
-// clusterState is what [decide] needs to know about the Galera resource.
+// clusterState is the state of the Galera resource, as input for [decide].
 type clusterState struct {
 	// servers is the number of other nodes on which a server runs or may run. A node that is lost
 	// and not fenced yet counts.

@@ -85,7 +85,7 @@ func startProgram(program string, s arbitrator.Settings) (*garbd, error) {
 	}
 	g := &garbd{process: cmd.Process, started: time.Now(), ended: make(chan string, 1)}
 	go func() {
-		_ = cmd.Wait() // ProcessState says the same
+		_ = cmd.Wait() // ProcessState has the same result
 		g.ended <- cmd.ProcessState.String()
 	}()
 	return g, nil

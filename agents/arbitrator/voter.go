@@ -25,7 +25,7 @@ type manager interface {
 	Update(ctx context.Context, changes ...crm.Change) error
 }
 
-// voter starts and stops garbd as [decide] says. While garbd may run, this node has the attribute
+// voter starts and stops garbd according to [decide]. While garbd may run, this node has the attribute
 // [arbitrator.Attribute].
 type voter struct {
 	settings  arbitrator.Settings
@@ -38,7 +38,7 @@ type voter struct {
 	garbd   *garbd    // nil if garbd does not run
 }
 
-// run starts and stops garbd as [decide] says. A value on changed means that the CIB may have
+// run starts and stops garbd according to [decide]. A value on changed means that the CIB may have
 // changed. When ctx ends, run stops garbd and returns the error of that, if any; after other errors
 // it tries again.
 //

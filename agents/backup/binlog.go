@@ -102,7 +102,7 @@ func readStart(ctx context.Context, file string, domain uint32) (catalog.GTID, e
 	return p.from, err
 }
 
-// command returns the command that prints the part.
+// command returns the command that prints this part of a binary log file as SQL.
 func (p *part) command(file string) []string {
 	command := []string{"mariadb-binlog", "--skip-gtid-strict-mode", fmt.Sprintf("--do-domain-ids=%d", p.domain), fmt.Sprintf("--start-position=%d", p.start)}
 	if p.end > 0 {

@@ -112,7 +112,7 @@ func (h host) printBackups(ctx context.Context, format string, out io.Writer) er
 		return err
 	}
 	if format == "json" {
-		return cli.PrintJSON(out, listed(c.Backups))
+		return cli.PrintJSON(out, backupsForJSON(c.Backups))
 	}
 	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(w, "BACKUP\tTIME\tKIND\tCLUSTER\tTRANSACTION\tSTATE")
@@ -167,8 +167,8 @@ type listedBackup struct {
 	Problem     string    `json:"problem,omitempty"`
 }
 
-// listed returns the backups for list --output json.
-func listed(backups []catalog.Backup) []listedBackup {
+// backupsForJSON returns the backups for list --output json.
+func backupsForJSON(backups []catalog.Backup) []listedBackup {
 	list := []listedBackup{} // JSON has [] for an empty list, and null for nil
 	for _, b := range backups {
 		list = append(list, listedBackup{b.ID, b.Time, b.Kind(), b.Node, b.Cluster, b.GTID.String(), b.IsProven(), b.Proof.Counted, b.Proof.Tables, b.Proof.Problem})

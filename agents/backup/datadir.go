@@ -77,10 +77,10 @@ func (r replacement) apply() error {
 		return fmt.Errorf("find the restored data: %w", err)
 	}
 	if _, err := os.Stat(r.Old); errors.Is(err, os.ErrNotExist) {
-		if err := moveContent(r.Directory, r.incomplete()); err != nil {
+		if err := moveContent(r.Directory, r.partialPath()); err != nil {
 			return err
 		}
-		if err := os.Rename(r.incomplete(), r.Old); err != nil {
+		if err := os.Rename(r.partialPath(), r.Old); err != nil {
 			return err
 		}
 	} else if err != nil {
@@ -92,8 +92,8 @@ func (r replacement) apply() error {
 	return errors.Join(os.Remove(r.New), files.SyncDirectory(filepath.Dir(r.Old)))
 }
 
-// incomplete is the name of Old while it is incomplete.
-func (r replacement) incomplete() string { return r.Old + ".part" }
+// partialPath returns the path of Old while it is incomplete.
+func (r replacement) partialPath() string { return r.Old + ".part" }
 
 // revert undoes apply, also if apply was interrupted. After an interruption of revert, revert
 // continues, and apply does its work again.
@@ -102,20 +102,20 @@ func (r replacement) revert() error {
 		if err := moveContent(r.Directory, r.New); err != nil {
 			return err
 		}
-		if err := os.Rename(r.Old, r.incomplete()); err != nil {
+		if err := os.Rename(r.Old, r.partialPath()); err != nil {
 			return err
 		}
 	}
-	if _, err := os.Stat(r.incomplete()); errors.Is(err, os.ErrNotExist) {
+	if _, err := os.Stat(r.partialPath()); errors.Is(err, os.ErrNotExist) {
 		if _, err := os.Stat(r.New); errors.Is(err, os.ErrNotExist) {
 			return fmt.Errorf("find the old data: there is no directory %s", r.Old)
 		}
 		return nil // the directory has its old content
 	}
-	if err := moveContent(r.incomplete(), r.Directory); err != nil {
+	if err := moveContent(r.partialPath(), r.Directory); err != nil {
 		return err
 	}
-	return errors.Join(os.Remove(r.incomplete()), files.SyncDirectory(filepath.Dir(r.Old)))
+	return errors.Join(os.Remove(r.partialPath()), files.SyncDirectory(filepath.Dir(r.Old)))
 }
 
 // moveContent moves everything in a directory into another one, which is created with the same

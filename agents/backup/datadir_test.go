@@ -54,7 +54,7 @@ func TestReplacement(t *testing.T) {
 			},
 			"old content moved in part": func(t *testing.T, r replacement) {
 				fill(t, r.Directory, "old2")
-				fill(t, r.incomplete(), "old1")
+				fill(t, r.partialPath(), "old1")
 				fill(t, r.New, "new1", "new2")
 			},
 			"new content moved in part": func(t *testing.T, r replacement) {
@@ -73,7 +73,7 @@ func TestReplacement(t *testing.T) {
 			},
 			"new content moved back": func(t *testing.T, r replacement) {
 				fill(t, r.Directory)
-				fill(t, r.incomplete(), "old1", "old2")
+				fill(t, r.partialPath(), "old1", "old2")
 				fill(t, r.New, "new1", "new2")
 			},
 		} {
@@ -116,7 +116,7 @@ func TestFailedMoveIsNotComplete(t *testing.T) {
 	r := replacement{Directory: dir, New: dir + ".restored-1", Old: dir + ".before-1"}
 	fill(t, filepath.Join(dir, "shop"), "present")
 	fill(t, filepath.Join(r.New, "shop"), "restored")
-	fill(t, filepath.Join(r.incomplete(), "shop"), "in the way")
+	fill(t, filepath.Join(r.partialPath(), "shop"), "in the way")
 	if err := r.apply(); err == nil || content(t, r.Old) != "missing" || content(t, filepath.Join(dir, "shop")) != "present" {
 		t.Errorf("%v; the old content is %q, the directory has %q", err, content(t, r.Old), content(t, dir))
 	}

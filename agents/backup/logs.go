@@ -85,7 +85,7 @@ func (h host) ownCluster(ctx context.Context) string {
 // may have the only copy of the last transactions, so the server need not run.
 //
 // A running server goes on writing to the last file, whose copy may end in the middle of a
-// transaction. The tags tell which transactions are complete.
+// transaction. The tags state which transactions are complete.
 func (h host) archiveLogs(ctx context.Context) error {
 	if r, err := h.readRestoration(); err != nil || r.isReplacing() {
 		return cmp.Or(err, errors.New("a restore on this node is replacing the binary logs, or was interrupted; see holdfast-backup status"))

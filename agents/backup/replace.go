@@ -347,7 +347,7 @@ func (h host) undo(ctx context.Context, yes bool) error {
 	}
 	isUndo := r.isReplacing() || !r.IsUndo
 	if !yes {
-		return fmt.Errorf("the last restore on this node was: %s. To use the data in %s again, add --yes. holdfast-backup then %s",
+		return fmt.Errorf("the last restore on this node was: %s. To switch back to the data that were set aside in %s, add --yes. holdfast-backup then %s",
 			r.Target, r.Replacements[0].source(isUndo), r.Kind.effect())
 	}
 	return h.replaceData(ctx, r, isUndo)

@@ -7,7 +7,7 @@ import (
 	"os"
 )
 
-// restoreKind tells what a restore replaces.
+// restoreKind is what a restore replaces.
 type restoreKind string
 
 const (

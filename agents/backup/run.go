@@ -157,7 +157,7 @@ func (h host) restoreAndCheck(ctx context.Context, chain []catalog.Backup) (cata
 	return proof, cmp.Or(err, s.stop())
 }
 
-// decide returns whether this node makes a backup now, and of which kind. Reason says why, also if
+// decide returns whether this node makes a backup now, and of which kind. Reason is set, also if
 // the action is Wait.
 func (h host) decide(ctx context.Context, o runOptions) (catalog.Next, serverState, error) {
 	wait := func(reason string) (catalog.Next, serverState, error) {

@@ -35,7 +35,7 @@ type scratchServer struct {
 const incrementalDirectory = ".incremental"
 
 // restoreChain loads the backups of a chain from the store, and prepares their data in datadir. It
-// returns the manifest of the last backup, which says what the data must contain.
+// returns the manifest of the last backup, which lists what the data must contain.
 func (h host) restoreChain(ctx context.Context, chain []catalog.Backup, datadir string) (manifest, error) {
 	if err := h.store.load(ctx, chain[0].Snapshot(), datadir); err != nil {
 		return manifest{}, err

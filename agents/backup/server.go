@@ -17,7 +17,7 @@ import (
 const queryTime = time.Minute
 
 // client runs statements with the command mariadb, which logs in as it does for root in a shell:
-// through the socket, or as /root/.my.cnf says.
+// through the socket, or with the options in /root/.my.cnf.
 type client struct {
 	runner
 	options []string // before all other options: --defaults-file and the like
@@ -70,7 +70,7 @@ func firstColumn(rows [][]string) []string {
 	return column
 }
 
-// serverState is what a backup has to know about the running server.
+// serverState has the values of the running server that a backup needs.
 type serverState struct {
 	values map[string]string // status and system variables
 }

@@ -36,9 +36,9 @@ func quoteText(text string) string {
 	return "'" + strings.NewReplacer(`\`, `\\`, "'", "''").Replace(text) + "'"
 }
 
-// temporary returns the name that a table has until it is complete. A table of this name is deleted,
+// temporaryName returns the name that a table has until it is complete. A table of this name is deleted,
 // so each node has another one: two nodes may restore tables at the same time.
-func (n tableName) temporary(node string) tableName {
+func (n tableName) temporaryName(node string) tableName {
 	name := "holdfast_restoring_" + node
 	return tableName{n.database, name[:min(len(name), 64)]} // the server's limit
 }
@@ -91,7 +91,7 @@ func (h host) transferTable(ctx context.Context, scratch *scratchServer, name, t
 	case !exists:
 		return fmt.Errorf("the table %s did not exist at that point", name)
 	}
-	temporary := target.temporary(h.node)
+	temporary := target.temporaryName(h.node)
 	// The backup may contain the temporary table of an earlier restore.
 	if _, err := scratch.query(ctx, "DROP TABLE IF EXISTS "+temporary.quoted()+"; RENAME TABLE "+name.quoted()+" TO "+temporary.quoted()+";"); err != nil {
 		return fmt.Errorf("rename the table in the scratch server: %w", err)

@@ -13,10 +13,10 @@ import (
 func TestTwoTableRestores(t *testing.T) {
 	t.Parallel()
 	target := tableName{"shop", "orders"}
-	if one, other := target.temporary("db1"), target.temporary("db2"); one == other {
+	if one, other := target.temporaryName("db1"), target.temporaryName("db2"); one == other {
 		t.Errorf("both nodes use the table %s", one)
 	}
-	if name := target.temporary(strings.Repeat("x", 64)).table; len(name) > 64 {
+	if name := target.temporaryName(strings.Repeat("x", 64)).table; len(name) > 64 {
 		t.Errorf("%s has %d characters", name, len(name))
 	}
 }

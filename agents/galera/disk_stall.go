@@ -34,7 +34,7 @@ type diskStallDetector struct {
 	stalled      bool
 }
 
-// isDue reports whether it is time for the next update.
+// isDue reports whether it is time to read the blocked threads of the server again.
 func (w *diskStallDetector) isDue(now time.Time) bool { return now.Sub(w.updated) >= diskCheckInterval }
 
 // update reports whether the disk is stalled, given the threads that are blocked now. The disk is

@@ -86,7 +86,7 @@ func (c *call) currentClusterUUID(ctx context.Context, st mariadb.Status) (strin
 
 // recordJoin records in the CIB that this node starts to join the cluster of peer. From now on, an
 // election does not use the last view in its data, and the node is not a bypassed one any more. If
-// the former record says that the node needs an SST, it deletes grastate.dat, so that Galera
+// the former record shows that the node needs an SST, it deletes grastate.dat, so that Galera
 // requests one. It does nothing if no record has the UUID of that cluster.
 func (c *call) recordJoin(ctx context.Context, permanent crm.Attributes, peer string) error {
 	cluster := c.clusterUUID(permanent, peer)

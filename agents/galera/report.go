@@ -187,7 +187,7 @@ func parseView(text string) bootstrap.View {
 	return bootstrap.View{Seqno: n, Members: strings.Split(members, ","), Arbitrator: arbitrator}
 }
 
-// report is what a node knows about its data while its server is down. Peers read it as node
+// report describes the data of a node while its server is down. Peers read it as node
 // attributes, and elections compare the reports.
 type report struct {
 	Position bootstrap.Position

@@ -97,7 +97,7 @@ func (a *agent) checkForwarding(ctx context.Context, s settings, server netip.Ad
 	if err != nil {
 		return nil //nolint:nilerr // without a network, the server leaves the primary component
 	}
-	problem := errors.New("the other node or the network drops them")
+	problem := errors.New("the other node or the network drops the packets")
 	for range forwardingTests {
 		isForwarded, err := a.announcer.IsForwarded(place.Link.Name, server, handOverPoll)
 		if isForwarded {

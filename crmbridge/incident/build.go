@@ -64,7 +64,7 @@ func (r *Record) derive() {
 		return i.Address.Known()
 	})
 	switch {
-	case r.isInterrupted() && (r.Planned || r.hasCause(QuorumGone)):
+	case r.isInterrupted() && (r.Planned || r.hasCause(QuorumLoss)):
 		r.Outcome = Halted
 	case r.isInterrupted():
 		r.Outcome = Down
@@ -96,7 +96,7 @@ func (s *serviceHistory) occurrence(c Cause) Point {
 	if c.Kind.Failure() {
 		for _, f := range s.changes {
 			isPeer := f.Subject == SubjectPeers || f.Subject == SubjectMembers // the peer is not named
-			its := f.Node == c.Node && !isPeer || c.Kind == QuorumGone && f.Abrupt
+			its := f.Node == c.Node && !isPeer || c.Kind == QuorumLoss && f.Abrupt
 			isLater := f.At.After(first.At) && c.Kind != ClusterLost // only one node reported the first evidence
 			if its && f.isOwnFailure() && !isLater {
 				return f.point()

@@ -138,7 +138,7 @@ func (g *group) causeOutsideCIB(e Event) eventCause {
 		r.kind = DatabaseHung
 	case QuorumLost:
 		if !g.leftInOrder() {
-			r.kind = QuorumGone
+			r.kind = QuorumLoss
 		}
 	default:
 	}
@@ -289,9 +289,9 @@ func (g *group) isEvidenceFor(e Event, c Cause) bool {
 	isNode := c.Node == e.Node && (c.Kind == NodeLost || c.Kind == NodeFenced)
 	switch e.Kind {
 	case TokenLost:
-		return c.Kind == NodeLost || c.Kind == QuorumGone
+		return c.Kind == NodeLost || c.Kind == QuorumLoss
 	case NodeLeft, LinkDown:
-		return isNode || c.Kind == QuorumGone || c.Kind == NodeStopped && c.Node == e.Node
+		return isNode || c.Kind == QuorumLoss || c.Kind == NodeStopped && c.Node == e.Node
 	case FencingRequested:
 		return isNode
 	case AttributeChanged:
@@ -320,7 +320,7 @@ func (g *group) hadLeft(fencing Event) bool {
 // which can be reported first. The failure of a resource that clients do not use, or the return of
 // a node, is only the main cause if there is no other.
 func (g *group) rank(c Cause) int {
-	isLoss := c.Kind == NodeLost || c.Kind == QuorumGone
+	isLoss := c.Kind == NodeLost || c.Kind == QuorumLoss
 	switch {
 	case isLoss && g.kind.Failure() && c.Evidence[0].At.Sub(g.root.At.Wall) <= clockSlack:
 		return 0

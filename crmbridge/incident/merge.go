@@ -74,7 +74,7 @@ const maxDetectionGap = 30 * time.Second
 // the records of the peers show the state of the service.
 func (r Record) isDisconnected(all []Record) bool {
 	switch r.Cause.Kind {
-	case QuorumGone:
+	case QuorumLoss:
 		return slices.ContainsFunc(all, func(peers Record) bool {
 			losses := append([]Evidence{{At: peers.Begin.At}}, peers.Cause.Evidence...) // the node can be lost again
 			return peers.Cause.isLossOf(r.Cause.Node) && slices.ContainsFunc(losses, func(loss Evidence) bool {
@@ -178,7 +178,7 @@ func newestRevisions(records []Record) []Record {
 func merge(all []Record) Record {
 	slices.SortStableFunc(all, func(a, b Record) int {
 		return cmp.Or(
-			compareBool(a.hasCause(QuorumGone), b.hasCause(QuorumGone)), compareBool(a.Open, b.Open),
+			compareBool(a.hasCause(QuorumLoss), b.hasCause(QuorumLoss)), compareBool(a.Open, b.Open),
 			compareBool(a.hasCause(ClusterStarted), b.hasCause(ClusterStarted)),
 			b.End.At.Compare(a.End.At), cmp.Compare(a.Observers[0], b.Observers[0]))
 	})
@@ -231,7 +231,7 @@ func (r *Record) add(o Record) {
 func (r *Record) addFacts(o Record) {
 	node := o.Observers[0]
 	hasLoss := slices.ContainsFunc(r.causes(), func(c Cause) bool { return c.isLossOf(node) })
-	isDisconnected := o.hasCause(QuorumGone) && (hasLoss || !r.Open)
+	isDisconnected := o.hasCause(QuorumLoss) && (hasLoss || !r.Open)
 	theirs := slices.DeleteFunc(slices.Clone(o.Facts), func(f Fact) bool {
 		return f.At.IsZero() || isDisconnected && f.Node != node
 	})

@@ -299,7 +299,7 @@ func TestDisconnectedAgain(t *testing.T) {
 	at := func(seconds int) time.Time { return time.Unix(int64(seconds), 0) }
 	lost := Record{Begin: Point{At: at(0)}, Cause: Cause{Kind: NodeLost, Node: "db1", Evidence: []Evidence{{At: at(0)}, {At: at(10)}}}}
 	lost.Also = []Cause{{Kind: NodeReturned, Node: "db1", Evidence: []Evidence{{At: at(1)}}}}
-	own := Record{Begin: Point{At: at(10)}, Cause: Cause{Kind: QuorumGone, Node: "db1"}}
+	own := Record{Begin: Point{At: at(10)}, Cause: Cause{Kind: QuorumLoss, Node: "db1"}}
 	if !own.isDisconnected([]Record{lost, own}) {
 		t.Error("the record of the node shows the state of the service")
 	}

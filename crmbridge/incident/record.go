@@ -201,7 +201,7 @@ const (
 	NodeLost         CauseKind = "node-lost"         // a node left without a shutdown
 	NodeFenced       CauseKind = "node-fenced"       // Pacemaker fenced a node that had not left the cluster
 	ClusterLost      CauseKind = "cluster-lost"      // all nodes were lost; recorded when they are back
-	QuorumGone       CauseKind = "quorum-lost"       // the observer's partition lost quorum
+	QuorumLoss       CauseKind = "quorum-lost"       // the observer's partition lost quorum
 	ServiceUnseen    CauseKind = "service-unseen"    // the service was down, and no source reported why
 	ClusterDecision  CauseKind = "cluster-decision"  // Pacemaker acted for an unknown reason
 	ResourceMoved    CauseKind = "moved"             // an administrator set a location constraint

@@ -43,7 +43,7 @@ func (g *group) startCauses(causes []Cause) []Cause {
 		first = Cause{Kind: ClusterLost, Node: last.Node, Evidence: []Evidence{newEvidence(last)}}
 	}
 	rest := slices.DeleteFunc(causes, func(c Cause) bool {
-		part := c.Kind == NodeReturned || c.Kind == QuorumGone || c.Kind == ClusterDecision
+		part := c.Kind == NodeReturned || c.Kind == QuorumLoss || c.Kind == ClusterDecision
 		if part {
 			first.Evidence = append(first.Evidence, c.Evidence...)
 		}

@@ -19,7 +19,7 @@ const (
 	Unit       = "holdfast-crmbridge.service"
 )
 
-// The fields of entries. CRMBRIDGE_TYPE says which of the others there are.
+// The fields of entries. CRMBRIDGE_TYPE determines which of the others there are.
 const (
 	fieldMessage  = "MESSAGE"
 	fieldID       = "MESSAGE_ID"

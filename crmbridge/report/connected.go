@@ -39,7 +39,7 @@ func connectedSpans(events []incident.Event, run journal.Run) []sla.Span {
 // unreadNodes returns the nodes that may have run the service during the interruptions of a record,
 // although a node without quorum recorded these. read are the nodes whose journals were read.
 func unreadNodes(r incident.Record, read []string) []string {
-	if r.Cause.Kind != incident.QuorumGone || len(r.Interruptions) == 0 {
+	if r.Cause.Kind != incident.QuorumLoss || len(r.Interruptions) == 0 {
 		return nil
 	}
 	return slices.DeleteFunc(slices.Clone(r.Nodes), func(node string) bool { return slices.Contains(read, node) })

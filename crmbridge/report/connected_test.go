@@ -52,9 +52,9 @@ func TestUnreadNodes(t *testing.T) {
 		interruptions []incident.Interruption
 		read, want    []string
 	}{
-		{"one journal", incident.QuorumGone, down, []string{"db1"}, []string{"db2", "db3"}},
-		{"all journals", incident.QuorumGone, down, []string{"db1", "db2", "db3", "node1"}, nil},
-		{"no interruption", incident.QuorumGone, nil, []string{"db1"}, nil},
+		{"one journal", incident.QuorumLoss, down, []string{"db1"}, []string{"db2", "db3"}},
+		{"all journals", incident.QuorumLoss, down, []string{"db1", "db2", "db3", "node1"}, nil},
+		{"no interruption", incident.QuorumLoss, nil, []string{"db1"}, nil},
 		{"recorded with quorum", incident.NodeLost, down, []string{"db1"}, nil},
 	} {
 		r := incident.Record{Cause: incident.Cause{Kind: c.cause}, Interruptions: c.interruptions, Nodes: []string{"db1", "db2", "db3"}}

@@ -86,7 +86,7 @@ func Compare(terms Terms, records []incident.Record, connected []Span, installed
 	var unread []string
 	groups := map[incident.CauseKind]*CauseGroup{}
 	for _, r := range During(records, v.Span) {
-		if r.Cause.Kind == incident.QuorumGone && len(r.Interruptions) == 0 {
+		if r.Cause.Kind == incident.QuorumLoss && len(r.Interruptions) == 0 {
 			continue // its peers recorded the loss of this node
 		}
 		if len(r.Unread) > 0 {

@@ -110,9 +110,9 @@ func TestPossibleInterruption(t *testing.T) {
 		unmeasured time.Duration
 		reason     string
 	}{
-		{"shorter than the budget", possible(failover("a", day, 11*time.Minute, incident.QuorumGone)), slo.Met, 11 * time.Minute, "met so far"},
-		{"longer than the budget", possible(failover("a", day, time.Hour, incident.QuorumGone)), slo.Unknown, time.Hour, "not read: db1, db3."},
-		{"lasts until now", possible(stopped("a", time.Minute, incident.QuorumGone, incident.Halted)), slo.Unknown, time.Minute, "may be interrupted now. These journals were not read: db1, db3."},
+		{"shorter than the budget", possible(failover("a", day, 11*time.Minute, incident.QuorumLoss)), slo.Met, 11 * time.Minute, "met so far"},
+		{"longer than the budget", possible(failover("a", day, time.Hour, incident.QuorumLoss)), slo.Unknown, time.Hour, "not read: db1, db3."},
+		{"lasts until now", possible(stopped("a", time.Minute, incident.QuorumLoss, incident.Halted)), slo.Unknown, time.Minute, "may be interrupted now. These journals were not read: db1, db3."},
 	} {
 		v := Compare(Terms{Objective: objective("99.95%"), Window: 30 * day}, []incident.Record{c.record}, always(), time.Time{}, now())
 		if v.Outcome != c.want || v.Unmeasured != c.unmeasured || v.Down != 0 || v.Ongoing || !strings.Contains(v.Reason, c.reason) {
@@ -141,7 +141,7 @@ func lostNode() incident.Record {
 
 // disconnectedNode returns the record of the disconnected node itself.
 func disconnectedNode() incident.Record {
-	r := stopped("b", day-time.Millisecond, incident.QuorumGone, incident.Halted)
+	r := stopped("b", day-time.Millisecond, incident.QuorumLoss, incident.Halted)
 	r.Cause.Node = "db3"
 	return r
 }

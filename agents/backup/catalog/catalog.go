@@ -18,7 +18,7 @@ type Snapshot struct {
 	Tags     []string  `json:"tags"`
 }
 
-// The values of the tag "holdfast", which tell what a snapshot contains.
+// The values of the tag "holdfast", which state what a snapshot contains.
 const (
 	kindFull        = "full"
 	kindIncremental = "incremental"

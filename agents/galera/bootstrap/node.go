@@ -13,7 +13,7 @@ const (
 	Unclean
 	// Online: the agent runs on the node. It reports the data when the server is down.
 	Online
-	// Absent: Pacemaker knows no server on the node, but the node may have newer data: Pacemaker may be
+	// Absent: Pacemaker lists no server on the node, but the node may have newer data: Pacemaker may be
 	// about to start the resource there, the node was off when this one started and may have gone on alone
 	// before, or it is lost and was not fenced. Only with two_node_mode does this differ from Offline.
 	Absent
@@ -56,7 +56,7 @@ type Node struct {
 // isUnclean reports whether the node is lost but not fenced, so that its server may run.
 func (n Node) isUnclean() bool { return n.State == Unclean }
 
-// isAbsent reports whether Pacemaker knows no server on the node, but the node may have newer data.
+// isAbsent reports whether Pacemaker lists no server on the node, but the node may have newer data.
 func (n Node) isAbsent() bool { return n.State == Absent }
 
 // mustReport reports whether the node is online, but has not reported its data. Its server may run:

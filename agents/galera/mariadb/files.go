@@ -213,8 +213,8 @@ type DataState struct {
 	Changed time.Time // the last change of one of them
 }
 
-// DataState reads the state of datadir. Files that vanish meanwhile do not count. The only error is the
-// end of ctx.
+// DataState returns the total size of the files in datadir, and the time of their last change. Files
+// that vanish meanwhile do not count. The only error is the end of ctx.
 func (f *Files) DataState(ctx context.Context) (DataState, error) {
 	return runWithContext(ctx, f.Datadir, func() (DataState, error) { return f.readDataState(), nil })
 }

@@ -21,7 +21,7 @@ func IsPrimary(state string) bool {
 }
 
 // ReadServerState reads the state from the server's wsrep_status_file. The server writes the file only when
-// the state changes, so the caller must know that the server still runs. A file that is older than the process of
+// the state changes, so the caller must check that the server still runs. A file that is older than the process of
 // the server is an error.
 func ReadServerState(path, pidFile string) (string, error) {
 	info, err := os.Stat(path)

@@ -100,7 +100,7 @@ func hasHealthyServer(state *etree.Element, galeraID string) bool {
 	return slices.ContainsFunc(promoted, func(op *etree.Element) bool { return op.SelectAttrValue("interval", "0") != "0" })
 }
 
-// isSet reports whether an attribute of a <node_state> says that the node is a member. Since Pacemaker
+// isSet reports whether an attribute of a <node_state> shows that the node is a member. Since Pacemaker
 // 2.1.7, the value is a timestamp, and 0 means no.
 func isSet(state *etree.Element, name string) bool {
 	return !slices.Contains([]string{"", "0", "false", "offline"}, state.SelectAttrValue(name, ""))

@@ -45,9 +45,9 @@ func Clients(all []result.Fault, clients []string, naive string, limit time.Dura
 	return out.String()
 }
 
-// ClientResult returns the longest wait of a client for an answer in all repetitions of a fault,
-// and how many of its operations failed. Operations that ended before the fault do not count. The
-// results must have their Dots.
+// ClientResult returns the longest wait of a client for an acknowledgement in all repetitions of a
+// fault, and how many of its operations failed. Operations that ended before the fault do not count.
+// The results must have their Dots.
 func ClientResult(all []result.Fault, fault, client string) (wait result.Milliseconds, failed int) {
 	for _, f := range all {
 		if f.Name != fault {

@@ -2,7 +2,7 @@ package ledger
 
 import "slices"
 
-// Verdict is the result of a write as the client knows it.
+// Verdict is the result of a write as the client received it.
 type Verdict uint8
 
 // The verdicts.

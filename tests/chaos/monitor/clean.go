@@ -85,7 +85,7 @@ func (o *observation) uncleanReasons(ctx context.Context) (why []string, onlyHis
 // serviceProblems returns a reason if writes through the floating IP are not acknowledged at the
 // moment, otherwise none.
 func (o *observation) serviceProblems() []string {
-	if _, served := o.steady(0); !served {
+	if _, served := o.steadyDuration(0); !served {
 		return []string{"writes through the floating IP are not acknowledged"}
 	}
 	return nil

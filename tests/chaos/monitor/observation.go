@@ -125,8 +125,8 @@ func (o *observation) finish() {
 // now returns the time since the start of the observation.
 func (o *observation) now() time.Duration { return time.Since(o.origin) }
 
-// recordAttempt adds an attempt to the records, the ledger and the log. The writer's attempts also
-// show whether the service is steady and which node has the floating IP.
+// recordAttempt adds an attempt to the records, and a write to the ledger. The writer's attempts are
+// also logged, and show whether the service is steady and which node has the floating IP.
 func (o *observation) recordAttempt(a client.NumberedAttempt) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -163,10 +163,10 @@ func (o *observation) recordView(s sample.NodeSample) {
 	}
 }
 
-// steady returns for how long writes have been acknowledged without a gap, but counts only the
+// steadyDuration returns for how long writes have been acknowledged without a gap, but counts only the
 // time after from, which is an offset from the start of the observation. A gap is a time of at
-// least Config.Threshold without an acknowledged write. During a gap, steady returns false.
-func (o *observation) steady(from time.Duration) (time.Duration, bool) {
+// least Config.Threshold without an acknowledged write. During a gap, steadyDuration returns false.
+func (o *observation) steadyDuration(from time.Duration) (time.Duration, bool) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	return o.streak.Length(from), o.streak.SinceLastAnswer(o.now()) < o.config.Threshold

@@ -167,7 +167,7 @@ func TestThin(t *testing.T) {
 	dots[31_234].Verdict = refused
 	dots[77_777].Latency = 4321
 	w, scale := window{from: 0, to: n * 10}, decades{low: 0, high: 4}
-	for _, r := range []raster{fine(), coarse()} {
+	for _, r := range []raster{fineRaster(), coarseRaster()} {
 		got := r.thin(dots, w, scale)
 		if len(got) > r.columns*r.rows/2 || len(got) < r.columns {
 			t.Errorf("%d dots are left", len(got))

@@ -31,7 +31,7 @@ func (t *timeline) drawLatency() []result.Dot {
 		t.body.line("grid", 0, y, 100, y)
 		t.body.text("name tick", 0, -8, y+4, tick.label)
 	}
-	t.body.stretched(t.y, plotHeight, dotPath(acknowledged, t.raster.answeredPath(dots, t.w, t.scale)))
+	t.body.drawStretched(t.y, plotHeight, dotPath(acknowledged, t.raster.answeredPath(dots, t.w, t.scale)))
 	t.y += plotHeight
 	t.describe("writer's latency", []string{fmt.Sprintf("median %s, 99%s%% within %s, longest %s",
 		duration(c.Latency.P50), narrow, duration(c.Latency.P99), duration(c.Latency.Max))})
@@ -75,7 +75,7 @@ func (t *timeline) drawVerdictRow(label string, dots []result.Dot, verdict, clas
 			fmt.Fprintf(&path, "M%.0f 2v%d", t.w.percentAt(d.At)*10, rugHeight-3)
 		}
 	}
-	t.body.stretched(t.y, rugHeight, dotPath(class, path.String()))
+	t.body.drawStretched(t.y, rugHeight, dotPath(class, path.String()))
 	t.y += rugHeight + 2
 }
 

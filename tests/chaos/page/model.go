@@ -132,9 +132,9 @@ func newFaultModel(run result.Run, g group, number int) faultModel {
 	worst := g.worst()
 	for i, f := range g.repetitions {
 		open := i == worst || len(sla.Breaches(f, maxInterruption(run))) > 0
-		resolution := coarse()
+		resolution := coarseRaster()
 		if open {
-			resolution = fine()
+			resolution = fineRaster()
 		}
 		r := newRepetition(run, f, resolution, fmt.Sprintf("t%d-%d", number, i+1))
 		r.Open = open

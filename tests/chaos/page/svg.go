@@ -71,8 +71,8 @@ func (d *drawing) group(x, y float64, class, content string) {
 	fmt.Fprintf(d, `<svg class="%s" x="%s" y="%s" overflow="visible">%s</svg>`, class, pct(x), number(y), content)
 }
 
-// stretched draws paths with coordinates from 0 to 1000, stretched to the width of the plot.
-func (d *drawing) stretched(y, height float64, paths string) {
+// drawStretched draws paths with coordinates from 0 to 1000, stretched to the width of the plot.
+func (d *drawing) drawStretched(y, height float64, paths string) {
 	fmt.Fprintf(d, `<svg y="%s" width="100%%" height="%s" viewBox="0 0 1000 %s" preserveAspectRatio="none">%s</svg>`,
 		number(y), number(height), number(height), paths)
 }

@@ -18,12 +18,12 @@ const (
 // raster is the resolution of a plot. Of several dots at the same position, only one is drawn.
 type raster struct{ columns, rows int }
 
-// fine returns the resolution of expanded timelines. If all timelines had it, a page with 150
+// fineRaster returns the resolution of expanded timelines. If all timelines had it, a page with 150
 // repetitions would have 15 MB.
-func fine() raster { return raster{columns: 400, rows: 60} }
+func fineRaster() raster { return raster{columns: 400, rows: 60} }
 
-// coarse returns the resolution of collapsed timelines.
-func coarse() raster { return raster{columns: 160, rows: 24} }
+// coarseRaster returns the resolution of collapsed timelines.
+func coarseRaster() raster { return raster{columns: 160, rows: 24} }
 
 // thin returns the attempts to draw: of those in w, the slowest one for each position of the raster
 // and each verdict. So a single failure among 100,000 answers stays visible.
@@ -41,7 +41,7 @@ func (r raster) thin(dots []result.Dot, w window, scale decades) []result.Dot {
 		if d.Verdict == acknowledged { // other verdicts have one row each
 			p.row = int(scale.fractionAt(d.Latency) * float64(r.rows))
 		}
-		if old, taken := kept[p]; !taken || slower(d, old) {
+		if old, taken := kept[p]; !taken || isSlower(d, old) {
 			kept[p] = d
 		}
 	}
@@ -55,9 +55,9 @@ func (r raster) column(w window, at result.Milliseconds) int {
 	return min(int(w.percentAt(at)/100*float64(r.columns)), r.columns-1)
 }
 
-// slower reports whether the latency of a is higher than that of b. If both are equal, the later
+// isSlower reports whether the latency of a is higher than that of b. If both are equal, the later
 // one counts as slower, so that the result does not depend on the order.
-func slower(a, b result.Dot) bool {
+func isSlower(a, b result.Dot) bool {
 	return cmp.Or(cmp.Compare(a.Latency, b.Latency), cmp.Compare(a.At, b.At)) > 0
 }
 

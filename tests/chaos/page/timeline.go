@@ -155,7 +155,7 @@ func (t *timeline) drawLane(label, name string, spans []result.Span, styleOf fun
 		state := stateName(s.State)
 		x, width := t.w.percentAt(s.From), t.w.percentAt(s.To)-t.w.percentAt(s.From)
 		words := ""
-		if width >= 1 && t.raster == fine() { // narrower spans need no tooltip
+		if width >= 1 && t.raster == fineRaster() { // narrower spans need no tooltip
 			words = label + ": " + formatSpan(s)
 		}
 		class := "span " + string(styleOf(s.State))
@@ -195,7 +195,7 @@ func (t *timeline) drawSlivers(all map[style][]int) {
 		paths.WriteString(`"/>`)
 	}
 	if paths.Len() > 0 {
-		t.body.stretched(t.y, laneHeight, paths.String())
+		t.body.drawStretched(t.y, laneHeight, paths.String())
 	}
 }
 

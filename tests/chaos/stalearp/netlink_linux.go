@@ -70,7 +70,8 @@ func (p *Route) Control(_, _ string, conn syscall.RawConn) error {
 // Close removes the route.
 func (p *Route) Close() error { return RemoveAll() }
 
-// RemoveAll removes the route, also that of another process. If there is none, it needs no permission.
+// RemoveAll removes the routes, rules and neighbour entries that simulate an old ARP entry, also
+// those of another process. If there are none, it needs no permission.
 func RemoveAll() error {
 	routes, err := listRoutes()
 	if err != nil {

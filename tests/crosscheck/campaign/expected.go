@@ -39,7 +39,7 @@ func expectations() map[string]expectation {
 		causes: causes{incident.NodeLost}, otherCauses: causes{incident.NodeReturned}, targetsLost: true, interruptsAtOnce: true,
 	}
 	isolated := nodeLost
-	isolated.otherCauses = causes{incident.NodeReturned, incident.QuorumGone}
+	isolated.otherCauses = causes{incident.NodeReturned, incident.QuorumLoss}
 	oneDirection := isolated
 	oneDirection.anyNode = true
 	servesUntilFenced := nodeLost
@@ -77,12 +77,12 @@ func expectations() map[string]expectation {
 		"second-fault":       serverDied,
 		"all-databases-kill": serverDied,
 		"two-nodes-power-cut": {
-			causes: causes{incident.QuorumGone, incident.NodeLost}, otherCauses: causes{incident.NodeReturned},
+			causes: causes{incident.QuorumLoss, incident.NodeLost}, otherCauses: causes{incident.NodeReturned},
 			targetsLost: true, anyNode: true, interruptsAtOnce: true,
 		},
 		// All nodes are lost. They record it when they have booted again.
 		"all-power-cut": {
-			causes: causes{incident.ClusterLost}, otherCauses: causes{incident.NodeReturned, incident.NodeLost, incident.QuorumGone},
+			causes: causes{incident.ClusterLost}, otherCauses: causes{incident.NodeReturned, incident.NodeLost, incident.QuorumLoss},
 			targetsLost: true, anyNode: true, interruptsAtOnce: true,
 		},
 	}
