@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"text/tabwriter"
+	"time"
 
 	"holdfast/tests/chaos/figures"
 	"holdfast/tests/chaos/page"
@@ -91,9 +92,8 @@ func formatReadme(rows []row, c conditions) string {
 		}
 		out.WriteString("\n")
 	}
-	fmt.Fprintf(&out, "\n![Interruptions by each fault with the heartbeat agents and with Holdfast](%[1]s/failover.svg)\n\n"+
-		"`make bench-failover` repeats the measurement. [All figures](%[1]s/failover.txt) include persistent connections.\n%[2]s\n",
-		evidenceDir, figures.MeasuredWith(c.Started, c.Versions))
+	fmt.Fprintf(&out, "\nMeasured on %[2]s with `make bench-failover`: [all figures and versions](%[1]s/failover.txt),\n"+
+		"[as a picture](%[1]s/failover.svg).\n", evidenceDir, c.Started.UTC().Format(time.DateOnly))
 	return out.String()
 }
 
