@@ -116,6 +116,14 @@ clients-test: deb ## run the example clients through all single faults; half an 
 	cat build/clients.md || status=1
 	exit $$status
 
+# Debian has no package of Feast.
+.PHONY: feast-test
+feast-test: ## run the example store in Feast itself, from conda-forge; needs micromamba, not in make test
+	@packaging/preflight feast
+	HOME=$(CURDIR)/build micromamba create --yes --quiet --root-prefix $(CURDIR)/build/mamba --prefix $(CURDIR)/build/feast \
+	  --override-channels --channel conda-forge feast=0.59 pymysql
+	go test -tags slow,feast -count=1 -run '^TestFeast' -v ./tests/clients
+
 .PHONY: routine-test
 routine-test: deb ## test the tasks of administrators; hours, not in make test; CASES="name name", CLUSTERS=2 in parallel, CONTINUE=1, PUBLISH=1
 	@packaging/preflight test
@@ -134,6 +142,7 @@ test-all: ## run make test and the tests that take hours
 	$(MAKE) --no-print-directory random-faults
 	$(MAKE) --no-print-directory clients-test
 	$(MAKE) --no-print-directory routine-test
+	$(MAKE) --no-print-directory feast-test
 
 .PHONY: clock-test
 clock-test: deb ## test crmbridge while the clock of this machine is changed by an hour; not in make test

@@ -28,14 +28,16 @@ const (
 	timeout = 2 * time.Minute
 )
 
-// faults are the faults that the proxy simulates after a client has written successfully. With
+// fault is a fault that the proxy simulates after a client has written successfully. With
 // once, the client must not repeat a transaction if the result of COMMIT is unknown.
-var faults = []struct {
+type fault struct {
 	name        string
 	once        bool
 	begin       func(*proxy)
 	wantUnknown bool // the client reports that the result of COMMIT is unknown
-}{
+}
+
+var faults = []fault{
 	{name: "the floating IP moves", begin: func(p *proxy) {
 		p.stop()
 		time.AfterFunc(500*time.Millisecond, p.listen)
@@ -74,13 +76,7 @@ func TestClients(t *testing.T) {
 					if f.once {
 						args = append(args, "once")
 					}
-					c := startClient(t, p.address, args...)
-					c.write(t, name, 2*i, false)
-					f.begin(p)
-					c.write(t, name, 2*i+1, f.wantUnknown)
-					if !p.isDone() {
-						t.Error("the client did not send the expected statement")
-					}
+					startClient(t, p.address, args...).writeAround(t, p, f, name, 2*i)
 				})
 			}
 		})
@@ -108,7 +104,7 @@ func startClient(t *testing.T, address string, command ...string) client {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(t.Context()), timeout) // it ends with its input
 	cmd := exec.CommandContext(ctx, command[0], command[1:]...)
-	cmd.Env = append(os.Environ(), "PYTHONPATH="+examples+"/python:testdata",
+	cmd.Env = append(os.Environ(), "PYTHONPATH="+examples+"/python",
 		"CHAOS_ADDRESS="+address, "CHAOS_USER=app", "CHAOS_PASSWORD=secret", "CHAOS_DATABASE=chaos")
 	cmd.Stderr = t.Output()
 	input, err := cmd.StdinPipe()
@@ -132,6 +128,17 @@ func startClient(t *testing.T, address string, command ...string) client {
 	return client{input, bufio.NewScanner(output)}
 }
 
+// writeAround writes the row with this ID before a fault, and the next row during the fault.
+func (c client) writeAround(t *testing.T, p *proxy, f fault, run string, id int) {
+	t.Helper()
+	c.write(t, run, id, false)
+	f.begin(p)
+	c.write(t, run, id+1, f.wantUnknown)
+	if !p.isDone() {
+		t.Error("the client did not send the expected statement")
+	}
+}
+
 // write sends the client a row with this run and ID, and checks whether the client reports success,
 // or that the result of COMMIT is unknown.
 func (c client) write(t *testing.T, run string, id int, wantUnknown bool) {
@@ -140,13 +147,19 @@ func (c client) write(t *testing.T, run string, id int, wantUnknown bool) {
 	if wantUnknown {
 		want = "error 0"
 	}
+	if answer := c.send(t, run, id); !strings.HasPrefix(answer, want) {
+		t.Errorf("row %d: the client printed %q, want %q", id, answer, want)
+	}
+}
+
+// send sends the client a row with this run and ID, and returns the answer.
+func (c client) send(t *testing.T, run string, id int) string {
+	t.Helper()
 	begin := time.Now()
 	fmt.Fprintln(c.input, run, id)
 	c.answers.Scan()
 	t.Logf("row %d: %s after %v", id, c.answers.Text(), time.Since(begin).Round(time.Millisecond))
-	if !strings.HasPrefix(c.answers.Text(), want) {
-		t.Errorf("row %d: the client printed %q, want %q", id, c.answers.Text(), want)
-	}
+	return c.answers.Text()
 }
 
 // startServer starts a MariaDB server that accepts every login, and returns its address.

@@ -112,7 +112,7 @@ func (p *proxy) reactionTo(packet []byte) reaction {
 	if p.react == nil || packet[3] != 0 || len(packet) < 5 || packet[4] != query && packet[4] != prepare {
 		return reaction{}
 	}
-	r := p.react(string(packet[5:]))
+	r := p.react(strings.TrimSpace(string(packet[5:])))
 	if r != (reaction{}) {
 		p.react = nil
 	}

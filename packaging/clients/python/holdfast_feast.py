@@ -64,7 +64,8 @@ class HoldfastMySQLOnlineStore(MySQLOnlineStore):
 
 
 def connect(store):
-    """Opens a connection with the settings of the store."""
+    """Opens a connection with the settings of the store, and the defaults of Feast."""
     return pymysql.connect(
-        host=store.host, port=store.port or 3306, user=store.user, password=store.password, database=store.database,
+        host=store.host or "127.0.0.1", port=store.port or 3306, database=store.database or "feast",
+        user=store.user or "test", password=store.password or "test",
         autocommit=True, connect_timeout=1, read_timeout=store.read_timeout, write_timeout=store.read_timeout)
