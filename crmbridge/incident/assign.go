@@ -233,7 +233,7 @@ func (c eventCause) hasSign(e, end Event) bool {
 	case TransitionBegun: // each DC numbers its transitions from 0, so the number alone is not enough
 		isSame := c.event.Op.Key != "" && c.event.Op.Transition == e.Transition.Number
 		return c.kind == ClusterDecision && isSame && late >= 0 && late <= maxReaction
-	case DiskFull: // the agent notices a full disk within clockSlack
+	case DiskFull, UnitStopping: // the agent notices both within clockSlack
 	case TokenLost: // its node is the observer, not the node that has failed
 	case ProbeBad:
 		limit = maxReaction

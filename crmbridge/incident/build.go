@@ -90,7 +90,8 @@ func (s *serviceHistory) nodeAt(t time.Time) string {
 }
 
 // occurrence returns when a cause happened: at the first failure of its node or server, or if none
-// is known, at its first evidence.
+// is known, at its first evidence. A node whose server continued to work was lost when Corosync's
+// token stopped.
 func (s *serviceHistory) occurrence(c Cause) Point {
 	first := c.Evidence[0]
 	if c.Kind.Failure() {
@@ -102,6 +103,10 @@ func (s *serviceHistory) occurrence(c Cause) Point {
 				return f.point()
 			}
 		}
+	}
+	token, found := s.reported.tokenStop(c.Node, first.At.Add(-clockSlack), first.At)
+	if c.Kind == NodeLost && found && token.At.Before(first.At) {
+		return token.point()
 	}
 	return Point{At: first.At, Basis: first.Basis, How: first.What}
 }

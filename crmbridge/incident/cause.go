@@ -152,7 +152,7 @@ func (c *cluster) resourceOf(e Event) string {
 	for _, name := range sortedKeys(c.known) {
 		k, isIt := c.known[name], false
 		switch e.Kind {
-		case UnitDied:
+		case UnitDied, UnitStopping:
 			isIt = k.Unit == e.Unit.Name
 		case AddressAdded, AddressRemoved:
 			isIt = k.IP == ip
@@ -297,6 +297,10 @@ func (g *group) isEvidenceFor(e Event, c Cause) bool {
 	case AttributeChanged:
 		isText := g.after.databaseOfAttribute(e, stateSuffix) == c.Resource && e.Change.Value != ""
 		return isText && c.Kind.Failure() && c.Node == e.Node
+	case UnitStopping: // a later stop is Pacemaker's reaction, and a much earlier one is another stop
+		early := c.Evidence[0].At.Sub(e.At.Wall)
+		isServer := c.Node == e.Node && c.Resource != "" && c.Resource == g.after.resourceOf(e)
+		return isServer && c.Kind.Failure() && early > 0 && early <= clockSlack
 	case ProbeBad:
 		return c.Kind.Failure()
 	default:

@@ -97,6 +97,8 @@ func describeOther(e Event) string {
 		return describeFencing(e)
 	case UnitStarted:
 		return fmt.Sprintf("the main process %d of %s on %s started", e.Unit.PID, e.Unit.Name, e.Node)
+	case UnitStopping:
+		return fmt.Sprintf("%s on %s began to stop", e.Unit.Name, e.Node)
 	case ClockChanged:
 		return describeClock(e)
 	case ResourceKnown:

@@ -44,6 +44,9 @@ const (
 	// Unit.
 	UnitDied    Kind = "unit-died"
 	UnitStarted Kind = "unit-started"
+	// A systemd unit began to stop on the observer, while its main process still ran. Node is the
+	// observer. Unit.
+	UnitStopping Kind = "unit-stopping"
 	// An IP address was added to or removed from the observer. Node is the observer. Address.
 	AddressAdded   Kind = "address-added"
 	AddressRemoved Kind = "address-removed"

@@ -21,7 +21,7 @@ func (e Event) key() string {
 	case e.Op.Key != "":
 		// The same result can arrive again with a later version, after a gap.
 		f[4] = ""
-	case e.Kind == UnitDied, e.Kind == UnitStarted:
+	case e.Kind == UnitDied, e.Kind == UnitStarted, e.Kind == UnitStopping:
 	default:
 		f = append(f, e.At.Wall.UnixNano(), e.Until.UnixNano())
 	}

@@ -19,7 +19,8 @@ type serviceHistory struct {
 	address, server map[string]timeline
 	waits           []wait
 	client          timeline
-	changes         []Fact // all that can change it, in the order of time
+	changes         []Fact  // all that can change it, in the order of time
+	reported        factLog // all facts, before their times were corrected
 }
 
 // wait is a time in which a server could not commit, because a Galera peer was silent and not yet
@@ -175,6 +176,7 @@ func newServiceHistory(facts []Fact) *serviceHistory {
 	r := newFactLog(facts)
 	s := &serviceHistory{
 		address: r.timelines(SubjectAddress), server: r.timelines(SubjectServer), client: r.bySubject[SubjectClient],
+		reported: r,
 	}
 	s.changes = slices.Clone(s.client)
 	for _, subject := range []map[string]timeline{s.address, s.server} {

@@ -88,6 +88,7 @@ var verbs = map[string]func(e *Event, words []string){
 	// The server: its systemd unit, the log of Galera, and its agent.
 	"died":         func(e *Event, w []string) { setUnitDied(e, w) },
 	"unit-stopped": func(e *Event, w []string) { setUnitDied(e, w); e.Unit.Job = true },
+	"stopping":     func(e *Event, w []string) { setUnitDied(e, w); e.Kind = UnitStopping },
 	"view":         func(e *Event, w []string) { setFields(ViewChanged, FromJournal)(e, w); e.View = parseView(w[1:]) },
 	"applied": func(e *Event, w []string) {
 		setFields(ViewChanged, FromJournal)(e, w)

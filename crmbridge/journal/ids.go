@@ -26,6 +26,7 @@ func messageIDs() map[string]string {
 		"fencing-ended":       "fd604570373c473c956f090325f5ebce",
 		"unit-died":           "56dd62f8d1b042ae9c5e65ddb7843652",
 		"unit-started":        "ab9a51e0fd67405897aba2c6cef974d1",
+		"unit-stopping":       "1fa5e47e066f48c49fda0c35b2568249",
 		"address-added":       "6b5f17c2f7884147868ded0032b9e50f",
 		"address-removed":     "bffd32eb75714fce93a496a0c71bb1fc",
 		"attribute-changed":   "698b193e4d76465ca55f1060fc7eaf12",

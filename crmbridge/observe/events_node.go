@@ -8,8 +8,8 @@ import (
 	"holdfast/crmbridge/unit"
 )
 
-// unitEvents stores the state of a unit. It returns the end and the start of the unit's main
-// process since the last known state, at the times of systemd; nil if neither happened. If the unit
+// unitEvents stores the state of a unit. It returns what happened since the last known state, at
+// the times of systemd: the unit began to stop, or its main process ended or started. If the unit
 // was already running when its state was first read, the start is an initial event.
 func (t *translator) unitEvents(o observation, s unit.State) []incident.Event {
 	before, known := t.units[s.Name]
@@ -20,6 +20,9 @@ func (t *translator) unitEvents(o observation, s unit.State) []incident.Event {
 			Name: s.Name, PID: int(s.Main.PID), Result: s.Result, Code: exitKind(s.Main.Code), Status: int(s.Main.Status),
 			Job: before.Active == "deactivating" || s.Active == "deactivating",
 		}}))
+	}
+	if s.Running() && before.Active == "active" && s.Active == "deactivating" {
+		add(incident.UnitStopping, s.Changed, false)
 	}
 	if known && before.Running() && before.MainPID != s.MainPID && !s.Main.Exited.IsZero() && s.Main.Exited != before.Main.Exited {
 		add(incident.UnitDied, s.Main.Exited, false)

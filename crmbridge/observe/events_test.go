@@ -100,6 +100,8 @@ func TestEvents(t *testing.T) {
 	died.MainPID, died.Result, died.Main = 0, "signal", unit.Process{PID: 10, Started: at(-60 * s), Exited: at(2 * s), Code: 2, Status: 9}
 	failed := died
 	failed.Active = "failed"
+	stopping, cleaningUp := running, died
+	stopping.Active, stopping.Changed, cleaningUp.Active = "deactivating", at(1*s), "deactivating"
 	reboot := pacemaker.Fencing{Target: "db3", Action: "reboot", Origin: "db2", Client: "pacemaker-controld.7", State: pacemaker.FencingQuery}
 	done := reboot
 	done.State, done.Completed = pacemaker.FencingDone, noon.Add(4*s)
@@ -232,8 +234,14 @@ func TestEvents(t *testing.T) {
 		{"a killed process ended at the time that systemd reports", []input{
 			{sourceUnits, 0, running},
 			{sourceUnits, 3 * s, died},
+			{sourceUnits, 3 * s, cleaningUp},
 			{sourceUnits, 3 * s, failed},
 		}, []string{"11:59:00.000 systemd  unit-started mariadb.service on db1 initial", "12:00:02.000 systemd  unit-died mariadb.service on db1"}},
+		{"a unit began to stop at the time that systemd reports", []input{
+			{sourceUnits, 0, running},
+			{sourceUnits, 2 * s, stopping},
+			{sourceUnits, 3 * s, stopping},
+		}, []string{"11:59:00.000 systemd  unit-started mariadb.service on db1 initial", "12:00:01.000 systemd  unit-stopping mariadb.service on db1"}},
 		{"the kernel reports each change of an address twice", []input{
 			{sourceAddresses, 0, addressList{{Address: netip.MustParsePrefix("127.0.0.1/8"), Present: true}}},
 			{sourceAddresses, 1 * s, kernel.Address{Address: vip, Present: true}},
@@ -316,7 +324,9 @@ func TestUnitStoppedOrDied(t *testing.T) {
 		var last []bool
 		for _, s := range tt.states {
 			for _, e := range tr.observationEvents(observation{sourceUnits, noon, s}) {
-				last = append(last, e.Unit.Job)
+				if e.Kind != incident.UnitStopping {
+					last = append(last, e.Unit.Job)
+				}
 			}
 		}
 		if len(last) != 2 || last[1] != tt.job {
