@@ -55,6 +55,7 @@ func (g *grouper) assign(others []Event) (unreported []*group) {
 		}
 		if owner != nil {
 			owner.addEvents(e)
+			owner.addEvents(findAdmission(e, others[i+1:])...)
 		}
 		if isFailure {
 			owner.addEnd(f.end)
@@ -76,6 +77,25 @@ func findReconnection(e Event, later []Event) Event {
 		}
 	}
 	return Event{}
+}
+
+// findAdmission returns the later events about the Galera view that admits the peer whose connection
+// e reports. They end a wait that began with e, even if the next incident has begun by then.
+func findAdmission(e Event, later []Event) (views []Event) {
+	if e.Kind != PeerConnected {
+		return nil
+	}
+	for _, o := range later {
+		if o.Kind != ViewChanged || o.Node != e.Node {
+			continue
+		}
+		isNextView := len(views) > 0 && !o.View.Applied
+		if isNextView || o.At.Wall.Sub(e.At.Wall) > clockSlack {
+			break
+		}
+		views = append(views, o)
+	}
+	return views
 }
 
 // lastMessages returns the events in which the server of a failure e lost its peers shortly before. It could
