@@ -69,8 +69,9 @@ func logPatterns() []logPattern {
 				return incident.Event{Kind: incident.ViewChanged, Node: t.node, View: v}
 			}},
 		// The members have exchanged their states, and all earlier writes are applied: from here on
-		// the server certifies writes again (galera/src/replicator_smm.cpp, process_conf_change).
-		{"mariadbd", "processing CC", regexp.MustCompile(`WSREP: #+ processing CC \d+, local`),
+		// the server certifies writes again (galera/src/replicator_smm.cpp, record_cc_seqnos).
+		// "processing CC" is too early: the server then still waits for those writes.
+		{"mariadbd", "for CC from group: ", regexp.MustCompile(`WSREP: Min available from gcache for CC from group: `),
 			func(t *translator, _ []string) incident.Event {
 				v := t.view
 				if v.Status != "Primary" || v.Applied {
