@@ -30,7 +30,7 @@ const smallGCache = "16M"
 
 // comparisonNote is for the results that were measured on a lab from startComparisonLab.
 const comparisonNote = "The running servers, Pacemaker, crmbridge and the client had a higher priority than the rest of the lab. " +
-	"The servers had GCACHE_SIZE=" + smallGCache + "."
+	"The servers had GCACHE_SIZE=" + smallGCache + ", and their disks were not flushed."
 
 // startComparisonLab starts a lab with crmbridge, whose nodes delay each other as little as possible.
 // Such a delay is an interruption for a client, but crmbridge has no event for it. The caller starts
@@ -41,7 +41,24 @@ func startComparisonLab(t *testing.T) *fixture {
 	f := startLab(t)
 	f.installCrmbridge(t)
 	f.prioritizeNodes(t)
+	f.disableFlushes(t)
 	return f
+}
+
+// disableFlushes makes the data disks behave like disks with a protected write cache, also after a
+// boot. Otherwise each commit flushes the disk of the machine, and so waits for the writes of all
+// nodes. A power cut in the lab loses nothing either way, because the kernel keeps running. Commits
+// become faster, so this is not for a lab that measures the speed of a failover.
+func (f *fixture) disableFlushes(t *testing.T) {
+	t.Helper()
+	const script = `remount='/bin/mount -o remount,nobarrier /var/lib/mysql'
+		$remount
+		mkdir -p /etc/systemd/system/mariadb.service.d
+		printf '[Service]\nExecStartPost=+%s\n' "$remount" >/etc/systemd/system/mariadb.service.d/flushes.conf
+		systemctl daemon-reload`
+	for _, node := range lab.NodeNames() {
+		f.run(t, node, "sh", "-ec", script)
+	}
 }
 
 // prioritizeNodes gives a high priority to the servers, Pacemaker and crmbridge, also after a boot.
