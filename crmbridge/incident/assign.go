@@ -86,14 +86,13 @@ func findAdmission(e Event, later []Event) (views []Event) {
 		return nil
 	}
 	for _, o := range later {
-		if o.Kind != ViewChanged || o.Node != e.Node {
-			continue
+		switch {
+		case o.Kind != ViewChanged || o.Node != e.Node:
+		case len(views) == 0 && o.At.Wall.Sub(e.At.Wall) <= clockSlack, len(views) > 0 && o.View.Applied:
+			views = append(views, o)
+		default:
+			return views
 		}
-		isNextView := len(views) > 0 && !o.View.Applied
-		if isNextView || o.At.Wall.Sub(e.At.Wall) > clockSlack {
-			break
-		}
-		views = append(views, o)
 	}
 	return views
 }
@@ -253,7 +252,11 @@ func (c eventCause) hasSign(e, end Event) bool {
 	case TransitionBegun: // each DC numbers its transitions from 0, so the number alone is not enough
 		isSame := c.event.Op.Key != "" && c.event.Op.Transition == e.Transition.Number
 		return c.kind == ClusterDecision && isSame && late >= 0 && late <= maxReaction
-	case DiskFull, UnitStopping: // the agent notices both within clockSlack
+	case DiskFull: // the agent notices a full disk within clockSlack
+	case UnitStopping:
+		if e.Node != c.event.Node {
+			return false
+		}
 	case TokenLost: // its node is the observer, not the node that has failed
 	case ProbeBad:
 		limit = maxReaction

@@ -104,7 +104,7 @@ func (s *serviceHistory) occurrence(c Cause) Point {
 			}
 		}
 	}
-	token, found := s.reported.tokenStop(c.Node, first.At.Add(-clockSlack), first.At)
+	token, found := s.reported.tokenStop(c.Node, first.At.Add(-maxLossDelay), first.At)
 	if c.Kind == NodeLost && found && token.At.Before(first.At) {
 		return token.point()
 	}
