@@ -158,7 +158,7 @@ scenarios: deb ## run only the galera scenarios of ra-tester
 CAMPAIGN := $(wildcard build/chaos/bridge)
 
 .PHONY: bridge-differences
-bridge-differences: $(if $(CAMPAIGN),build,deb) ## compare the records of crmbridge with the measurements of chaos
+bridge-differences: $(if $(CAMPAIGN),build,deb) ## compare the records of crmbridge with the measurements of chaos; PUBLISH=1
 	@if [ -n "$(CAMPAIGN)" ]; then
 	  status=0
 	  $(BIN)/crosscheck build/chaos >build/chaos/differences.txt || status=$$?
@@ -166,7 +166,7 @@ bridge-differences: $(if $(CAMPAIGN),build,deb) ## compare the records of crmbri
 	  exit $$status
 	fi
 	packaging/preflight test
-	tests/failures-last go test -tags lab -run TestCrmbridgeAgainstChaos -count=1 -timeout 90m -v ./tests/cluster
+	PUBLISH=$(PUBLISH) tests/failures-last go test -tags lab -run TestCrmbridgeAgainstChaos -count=1 -timeout 90m -v ./tests/cluster
 
 .PHONY: conformance
 conformance: deb ## run Debian's ocf-tester and ocft with the agents; logs in build/conformance; PUBLISH=1

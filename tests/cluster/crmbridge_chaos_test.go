@@ -17,11 +17,8 @@ import (
 	"holdfast/tests/lab"
 )
 
-// The files that TestCrmbridgeAgainstChaos writes: the comparison, and the journals of the nodes.
-const (
-	differencesFile     = "../../build/bridge-differences.txt"
-	campaignJournalsDir = "../../build/bridge-journals"
-)
+// campaignJournalsDir is where TestCrmbridgeAgainstChaos saves the journals of the nodes.
+const campaignJournalsDir = "../../build/bridge-journals"
 
 // TestCrmbridgeAgainstChaos compares the records of crmbridge with the measurements of chaos. It
 // fails for wrong records, but not for differences of times.
@@ -32,10 +29,7 @@ func TestCrmbridgeAgainstChaos(t *testing.T) {
 	text.WriteString(f.measuredWith(t) + "\n" + comparisonNote + "\n\n")
 	t.Run("every fault", func(t *testing.T) { f.compareFaults(t, c, &text) })
 	t.Run("long scenarios", func(t *testing.T) { f.compareLongScenarios(t, c, &text) })
-	t.Logf("\n%s", text.String())
-	if err := os.WriteFile(differencesFile, []byte(text.String()), 0o644); err != nil {
-		t.Fatal(err)
-	}
+	saveResult(t, "bridge-differences.txt", text.String())
 }
 
 // measuredWith returns a sentence with today's date and the versions of the packages on the lab.
