@@ -33,6 +33,7 @@ type translator struct {
 	peerSilence   time.Duration // how long a Galera peer has been silent when the server suspects it
 	joinDelay     time.Duration // how long after its connection a Galera peer asks to join
 	diskFullAt    time.Time     // of the newest event of the kind DiskFull
+	loggedAt      time.Time     // of the newest event from a log message
 	logPatterns   []logPattern
 	// reconnected lists the sources that have reconnected and not yet sent their current state.
 	// What differs in it from the last known state happened at an unknown time.

@@ -159,11 +159,23 @@ func (t *translator) journalEntryEvents(o observation, l journalctl.Entry) []inc
 		if e.Kind == "" || e.Kind == incident.DiskFull && t.repeatsDiskFull(l.At) {
 			return nil
 		}
-		e.At = t.localMoment(l.At, l.Monotonic)
+		e.At = t.orderedMoment(l)
 		e.Basis = incident.Logged
 		return single(t.newEvent(o, e))
 	}
 	return nil
+}
+
+// orderedMoment returns the time of a log message. The journal counts microseconds, and lines that
+// it reads together have the same time. Events are sorted by time, so each further line gets
+// another nanosecond.
+func (t *translator) orderedMoment(l journalctl.Entry) incident.Moment {
+	var offset time.Duration
+	if t.loggedAt.Truncate(time.Microsecond).Equal(l.At) {
+		offset = t.loggedAt.Sub(l.At) + time.Nanosecond
+	}
+	t.loggedAt = l.At.Add(offset)
+	return t.localMoment(t.loggedAt, l.Monotonic+offset)
 }
 
 // repeatsDiskFull reports whether a full disk was reported less than a second before a time. If not,
