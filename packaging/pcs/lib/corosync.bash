@@ -7,6 +7,8 @@ create_cluster() {
   local options=(ping_interval=200 "ping_timeout=${setting[LINK_TIMEOUT]}" "pong_count=$(pong_count)")
   # Otherwise Corosync would add 650 ms to TOKEN for each node after the second.
   timing+=(token_coefficient=0)
+  # Saves processor time during a failover; corosync.conf.example explains the value.
+  timing+=(seqno_unchanged_const=8)
   if [ -e "$corosync_config" ] && ! is_default_cluster; then
     start_cluster
     add_links "${options[@]}"
