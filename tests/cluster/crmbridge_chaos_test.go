@@ -27,8 +27,13 @@ func TestCrmbridgeAgainstChaos(t *testing.T) {
 	c := newChaosDir(t, f)
 	var text strings.Builder
 	text.WriteString(f.measuredWith(t) + "\n" + comparisonNote + "\n\n")
+	text.WriteString("Part 1: every fault of chaos\n\n")
 	t.Run("every fault", func(t *testing.T) { f.compareFaults(t, c, &text) })
+	text.WriteString("\nPart 2: long scenarios\n\n")
 	t.Run("long scenarios", func(t *testing.T) { f.compareLongScenarios(t, c, &text) })
+	if t.Failed() {
+		text.WriteString("\nThe test has failed.\n")
+	}
 	saveResult(t, "bridge-differences.txt", text.String())
 }
 
