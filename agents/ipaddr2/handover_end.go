@@ -23,7 +23,7 @@ const endHandOverAction = "end-hand-over"
 const (
 	handOverPoll = 200 * time.Millisecond
 	// shortestHandOver is the time in which clients learn the hardware address of the new node. Until
-	// then, the old node also serves their new connections.
+	// then, the old node also serves their new connections. crmbridge relies on this time.
 	shortestHandOver = time.Second
 )
 

@@ -60,7 +60,9 @@ func (r *Record) derive() {
 		end = laterTime(end, s.changes[n-1].At)
 	}
 	r.From, r.To = otherwise.nodeAt(r.Begin.At.Add(-1)), s.nodeAt(end)
-	moved := r.From != r.To || slices.ContainsFunc(r.Interruptions, func(i Interruption) bool {
+	// Without a hand-over, a move interrupts the service, even if no source has reported this.
+	isHandOver := slices.ContainsFunc(r.Facts, func(f Fact) bool { return f.HandOver })
+	wasDown := r.From != r.To && !isHandOver || slices.ContainsFunc(r.Interruptions, func(i Interruption) bool {
 		return i.Address.Known()
 	})
 	switch {
@@ -68,7 +70,7 @@ func (r *Record) derive() {
 		r.Outcome = Halted
 	case r.isInterrupted():
 		r.Outcome = Down
-	case moved, len(r.Interruptions) == 0 && r.ServiceBack.Known():
+	case wasDown, len(r.Interruptions) == 0 && r.ServiceBack.Known():
 		r.Outcome = Restored
 	case len(r.Interruptions) > 0:
 		r.Outcome = Waited

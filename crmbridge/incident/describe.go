@@ -19,7 +19,7 @@ func Describe(e Event) string {
 		how := strings.TrimSpace(e.Unit.Code + " " + strconv.Itoa(e.Unit.Status))
 		return fmt.Sprintf("the main process %d of %s on %s ended: %s", e.Unit.PID, e.Unit.Name, e.Node, how)
 	case AddressRemoved, AddressAdded:
-		return fmt.Sprintf("%s %s on %s of %s", e.Address.Prefix, e.verb(), e.Address.Interface, e.Node)
+		return describeAddress(e)
 	case NodeChanged:
 		return fmt.Sprintf("Pacemaker's node state of %s: member %t, online %t, expected state %s",
 			e.Node, e.State.Member, e.State.Online, cmp.Or(e.State.Expected, "unknown"))
@@ -106,6 +106,15 @@ func describeOther(e Event) string {
 	default:
 		return string(e.Kind)
 	}
+}
+
+// describeAddress describes that an IP address was added or removed.
+func describeAddress(e Event) string {
+	text := fmt.Sprintf("%s %s on %s of %s", e.Address.Prefix, e.verb(), e.Address.Interface, e.Node)
+	if e.Address.HandOver {
+		text += ", which still serves its clients (hand_over)"
+	}
+	return text
 }
 
 // describeGap describes a gap that has ended, or one that starts.

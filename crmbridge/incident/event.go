@@ -270,6 +270,9 @@ type Unit struct {
 type Address struct {
 	Prefix    string `json:"prefix"` // as 192.168.205.70/24
 	Interface string `json:"interface"`
+	// HandOver means that the address was removed in a planned move with hand_over: the node still serves
+	// the clients that send to it.
+	HandOver bool `json:"hand_over,omitempty"`
 }
 
 // Change is a named value that changed.

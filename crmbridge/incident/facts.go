@@ -159,6 +159,7 @@ func (c *cluster) completeFromSource(f *Fact, e Event) {
 	switch e.Kind {
 	case AddressAdded, AddressRemoved:
 		f.Subject, f.Yes = c.subjectOf(c.resourceOf(e)), e.Kind == AddressAdded
+		f.HandOver = e.Address.HandOver
 	case UnitDied:
 		f.Subject, f.Abrupt = c.subjectOf(c.resourceOf(e)), !e.Unit.Job
 	case ServerHangs:

@@ -23,6 +23,9 @@ const (
 	// maxShortLoss is how long a node may be lost without an interruption for clients, if no other
 	// server excluded its server.
 	maxShortLoss = 2 * time.Second
+	// shortestHandOver is how long the old node of a hand-over at least accepts new connections, unless
+	// its server fails. ocf:holdfast:IPaddr2 has the same constant.
+	shortestHandOver = time.Second
 )
 
 // newFactLog sorts facts by subject and time.
@@ -83,6 +86,8 @@ func (r factLog) addCorrected(t timeline, f Fact) timeline {
 		t = t[:len(t)-1]
 	case f.Subject == SubjectAddress && f.Source == FromJournal:
 		f = r.correctTotalLoss(f)
+	case !previous.Yes && previous.Source == FromCIB && f.Source == FromCIB && f.Abrupt:
+		return t // the CIB repeats the loss when the node returns, which is no new, short loss
 	case !previous.Yes:
 		f.Abrupt = false // it was already down
 	case f.Source == FromSystemd && f.Abrupt:
@@ -98,6 +103,28 @@ func (r factLog) addCorrected(t timeline, f Fact) timeline {
 		f = r.correctStop(f, previous)
 	}
 	return append(t, f)
+}
+
+// correctHandOver corrects the time of f if it is the removal of a floating IP with a hand-over, or the
+// start of an operation that waits for this hand-over. The old node served clients until a node had the
+// floating IP again, but only shortestHandOver is certain.
+func (r factLog) correctHandOver(f Fact) Fact {
+	if !f.HandOver && !f.Pending {
+		return f
+	}
+	var end time.Time
+	for _, a := range r.bySubject[SubjectAddress] {
+		switch {
+		case a.HandOver && a.Node == f.Node && !a.At.After(f.At):
+			end = a.At.Add(shortestHandOver)
+		case a.Yes && a.At.Before(end):
+			end = a.At
+		}
+	}
+	if end.After(f.At) {
+		f.At, f.Basis, f.How = end, Estimated, "new connections no longer reached "+f.Node+" after its hand-over"
+	}
+	return f
 }
 
 // correctStop corrects the time of f, the stop of a floating IP, if writes had been failing on the

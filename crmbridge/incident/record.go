@@ -260,7 +260,7 @@ type Outcome string
 const (
 	Restored   Outcome = "restored"   // the floating IP or its server was down, and is up again
 	Unaffected Outcome = "unaffected" // no interruption
-	Waited     Outcome = "waited"     // the floating IP stayed; writes were delayed
+	Waited     Outcome = "waited"     // clients could connect; writes were delayed
 	Halted     Outcome = "stopped"    // the service is down as planned, or because quorum was lost
 	Down       Outcome = "down"       // the service is down because of a failure
 )

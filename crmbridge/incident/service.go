@@ -185,24 +185,30 @@ func newServiceHistory(facts []Fact) *serviceHistory {
 		}
 	}
 	slices.SortStableFunc(s.changes, compareFacts)
-	s.addWaits(r)
+	s.addWaits()
 	return s
 }
 
 // timelines returns the facts about a subject for each node, with corrected times.
 func (r factLog) timelines(subject Subject) map[string]timeline {
-	nodes := map[string]timeline{}
+	var facts []Fact
 	for _, f := range r.bySubject[subject] {
 		if f.Source != FromCIB || !isReportedByKernel(f, r.bySubject[subject]) {
-			nodes[f.Node] = r.addCorrected(nodes[f.Node], f)
+			facts = append(facts, r.correctHandOver(f))
 		}
+	}
+	slices.SortStableFunc(facts, compareFacts)
+	nodes := map[string]timeline{}
+	for _, f := range facts {
+		nodes[f.Node] = r.addCorrected(nodes[f.Node], f)
 	}
 	return nodes
 }
 
 // addWaits adds the times in which servers could not commit, because a silent peer was not yet
 // excluded, or a joining one not yet admitted.
-func (s *serviceHistory) addWaits(r factLog) {
+func (s *serviceHistory) addWaits() {
+	r := s.reported
 	var changes []Fact
 	add := func(from Fact, view viewChange) {
 		s.waits = append(s.waits, wait{from, view.Fact})

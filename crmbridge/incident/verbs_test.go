@@ -42,6 +42,7 @@ var verbs = map[string]func(e *Event, words []string){
 	"no-controller": nodeState(NodeState{true, false, "down", "member"}),
 	"not-joined":    nodeState(NodeState{true, true, "", "member"}),
 	"lost":          nodeState(NodeState{false, false, "down", "member"}),
+	"only-online":   nodeState(NodeState{false, true, "down", "member"}),
 
 	// The state that the observer finds when it joins the cluster.
 	"initial-no-state":      initial(nodeState(NodeState{})),
@@ -125,10 +126,11 @@ var verbs = map[string]func(e *Event, words []string){
 	},
 
 	// The floating IP on an interface, and a client of the service.
-	"address+": func(e *Event, w []string) { setAddress(e, AddressAdded, w) },
-	"address-": func(e *Event, w []string) { setAddress(e, AddressRemoved, w) },
-	"probe-":   setFields(ProbeBad, FromProbe),
-	"probe+":   setFields(ProbeGood, FromProbe),
+	"address+":  func(e *Event, w []string) { setAddress(e, AddressAdded, w) },
+	"address-":  func(e *Event, w []string) { setAddress(e, AddressRemoved, w) },
+	"hand-over": func(e *Event, w []string) { setAddress(e, AddressRemoved, w); e.Address.HandOver = true },
+	"probe-":    setFields(ProbeBad, FromProbe),
+	"probe+":    setFields(ProbeGood, FromProbe),
 
 	// The observer itself.
 	"vip-before-boot": func(e *Event, w []string) { // NODE SECONDS
@@ -250,7 +252,7 @@ func setAgentReport(e *Event, kind Kind, words []string) {
 
 // setAddress sets the fields from NODE [PREFIX].
 func setAddress(e *Event, kind Kind, words []string) {
-	e.Kind, e.Source, e.Node, e.Address = kind, FromKernel, words[0], Address{"192.168.205.70/24", "host0"}
+	e.Kind, e.Source, e.Node, e.Address = kind, FromKernel, words[0], Address{Prefix: "192.168.205.70/24", Interface: "host0"}
 	if len(words) > 1 {
 		e.Address.Prefix = words[1]
 	}

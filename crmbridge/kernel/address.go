@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/vishvananda/netlink"
+	"golang.org/x/sys/unix"
 )
 
 // ErrLost means that messages of the kernel were lost, for example because the buffer was full.
@@ -27,6 +28,7 @@ type Address struct {
 	// Interface is the index of the interface.
 	Interface int
 	Present   bool // false: the address was removed
+	Temporary bool // it has a limited lifetime; only known for changes
 }
 
 // AddressFollower receives changes of this node's IP addresses.
@@ -85,7 +87,10 @@ func (a *AddressFollower) Next(ctx context.Context) (Address, error) {
 				return Address{}, fmt.Errorf("receive changes of IP addresses: %w: %w", ErrLost, orClosed(err))
 			}
 			if prefix, ok := prefixOf(&u.LinkAddress); ok {
-				return Address{Received: time.Now(), Address: prefix, Interface: u.LinkIndex, Present: u.NewAddr}, nil
+				return Address{
+					Received: time.Now(), Address: prefix, Interface: u.LinkIndex, Present: u.NewAddr,
+					Temporary: u.Flags&unix.IFA_F_PERMANENT == 0,
+				}, nil
 			}
 		case <-ctx.Done():
 			return Address{}, context.Cause(ctx)

@@ -69,6 +69,7 @@ func (t *translator) addressListEvents(o observation, now addressList) []inciden
 	isReconnect := t.consumeReconnect(sourceAddresses, t.addressesRead)
 	before := t.addresses
 	t.addresses, t.addressesRead = map[string]bool{}, true
+	clear(t.handOvers)
 	var events []incident.Event
 	for _, a := range now {
 		if before[a.Address.String()] {
@@ -93,12 +94,16 @@ func (t *translator) addressListEvents(o observation, now addressList) []inciden
 // addressEvents returns an event if an IP address was added or removed; nil if this is already
 // known, because the kernel may report a change twice.
 //
-// It ignores a floating IP on the loopback interface: after a planned move, ocf:holdfast:IPaddr2 keeps
-// the address there for open connections only.
+// A floating IP on the loopback interface is no event. For a hand-over, ocf:holdfast:IPaddr2 adds it there
+// with a limited lifetime, before it removes it from the other interface.
 func (t *translator) addressEvents(o observation, a kernel.Address, initial bool) []incident.Event {
 	const loopback = 1 // the index of the interface
-	prefix := a.Address.String()
-	if t.addresses[prefix] == a.Present || a.Interface == loopback && !a.Address.Addr().IsLoopback() {
+	ip, prefix := a.Address.Addr(), a.Address.String()
+	if a.Interface == loopback && !ip.IsLoopback() {
+		t.handOvers[ip] = a.Present && a.Temporary
+		return nil
+	}
+	if t.addresses[prefix] == a.Present {
 		return nil
 	}
 	kind := incident.AddressAdded
@@ -109,7 +114,7 @@ func (t *translator) addressEvents(o observation, a kernel.Address, initial bool
 		delete(t.addresses, prefix)
 	}
 	return single(t.newEvent(o, incident.Event{Kind: kind, Node: t.node, Initial: initial, Address: incident.Address{
-		Prefix: prefix, Interface: t.machine.interfaceName(a.Interface),
+		Prefix: prefix, Interface: t.machine.interfaceName(a.Interface), HandOver: !a.Present && t.handOvers[ip],
 	}}))
 }
 

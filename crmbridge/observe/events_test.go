@@ -335,6 +335,31 @@ func TestUnitStoppedOrDied(t *testing.T) {
 	}
 }
 
+// TestHandOver: the removal of a floating IP is a hand-over only while the loopback interface has
+// the address with a limited lifetime.
+func TestHandOver(t *testing.T) {
+	vip, kept := netip.MustParsePrefix("192.0.2.1/24"), netip.MustParsePrefix("192.0.2.1/32")
+	temporary := kernel.Address{Address: kept, Interface: 1, Present: true, Temporary: true}
+	for _, tt := range []struct {
+		name     string
+		loopback []kernel.Address
+		want     bool
+	}{
+		{"during a hand-over", []kernel.Address{temporary}, true},
+		{"after a hand-over", []kernel.Address{temporary, {Address: kept, Interface: 1, Temporary: true}}, false},
+		{"an entry of an administrator", []kernel.Address{{Address: kept, Interface: 1, Present: true}}, false},
+	} {
+		tr := newTranslator("db1", fakeMachine{})
+		for _, a := range append(tt.loopback, kernel.Address{Address: vip, Present: true}) {
+			tr.observationEvents(observation{sourceAddresses, noon, a})
+		}
+		events := tr.observationEvents(observation{sourceAddresses, noon, kernel.Address{Address: vip}})
+		if len(events) != 1 || events[0].Address.HandOver != tt.want {
+			t.Errorf("%s: got %+v, want one event with HandOver %t", tt.name, events, tt.want)
+		}
+	}
+}
+
 // protectedMachine is a machine on which the state of the clock cannot be read, as with ProtectClock=
 // (systemd.exec(5)).
 type protectedMachine struct{ fakeMachine }

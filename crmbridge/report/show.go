@@ -58,7 +58,7 @@ func (p Printer) printRecord(x incident.Record) {
 		}
 	}
 	switch {
-	case x.Outcome == incident.Waited:
+	case x.Outcome == incident.Waited && x.From == x.To:
 		fact("Interruption", "%s, only for writes; the floating IP stayed on %s", formatDuration(x.Interruption()), x.To)
 	case x.To == "" && len(x.Interruptions) > 0:
 		fact("Interruption", "no end recorded; the floating IP was on %s", x.From)
@@ -66,6 +66,8 @@ func (p Printer) printRecord(x incident.Record) {
 		fact("Interruption", "%s; the floating IP is on %s again", formatDuration(x.Interruption()), x.To)
 	case x.Interruption() > 0:
 		fact("Interruption", "%s; the floating IP moved from %s to %s", formatDuration(x.Interruption()), x.From, x.To)
+	case x.Outcome == incident.Unaffected && x.From != x.To && x.To != "" && x.From != "":
+		fact("Interruption", "none; the floating IP moved from %s to %s", x.From, x.To)
 	}
 	if len(x.Interruptions) > 1 {
 		for _, i := range x.Interruptions {
