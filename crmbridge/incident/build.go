@@ -61,7 +61,7 @@ func (r *Record) derive() {
 	}
 	r.From, r.To = otherwise.nodeAt(r.Begin.At.Add(-1)), s.nodeAt(end)
 	// Without a hand-over, a move interrupts the service, even if no source has reported this.
-	isHandOver := slices.ContainsFunc(r.Facts, func(f Fact) bool { return f.HandOver })
+	isHandOver := slices.ContainsFunc(r.Facts, func(f Fact) bool { return f.HandOver && !f.Earlier })
 	wasDown := r.From != r.To && !isHandOver || slices.ContainsFunc(r.Interruptions, func(i Interruption) bool {
 		return i.Address.Known()
 	})

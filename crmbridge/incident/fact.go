@@ -58,6 +58,9 @@ func (f Fact) ends(failure Fact) bool {
 // one.
 func (f Fact) isOwnFailure() bool { return !f.Yes && !f.Earlier && !f.At.IsZero() }
 
+// isNodeLoss reports whether the fact follows from the CIB's report that its node is no member.
+func (f Fact) isNodeLoss() bool { return f.Source == FromCIB && f.Abrupt && !f.Late }
+
 // compareFacts compares facts by time. If two facts of one moment contradict each other, the one that
 // states yes comes last, so it counts. The other fields are only compared to get the same order on
 // every node.

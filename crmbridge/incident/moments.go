@@ -24,7 +24,7 @@ const (
 	// server excluded its server.
 	maxShortLoss = 2 * time.Second
 	// shortestHandOver is how long the old node of a hand-over at least accepts new connections, unless
-	// its server fails. ocf:holdfast:IPaddr2 has the same constant.
+	// its server fails or becomes unfit. ocf:holdfast:IPaddr2 has the same constant.
 	shortestHandOver = time.Second
 )
 
@@ -86,8 +86,8 @@ func (r factLog) addCorrected(t timeline, f Fact) timeline {
 		t = t[:len(t)-1]
 	case f.Subject == SubjectAddress && f.Source == FromJournal:
 		f = r.correctTotalLoss(f)
-	case !previous.Yes && previous.Source == FromCIB && f.Source == FromCIB && f.Abrupt:
-		return t // the CIB repeats the loss when the node returns, which is no new, short loss
+	case previous.isNodeLoss() && f.isNodeLoss():
+		return t // the CIB repeats the loss before a return; addReturn would take it for a short loss
 	case !previous.Yes:
 		f.Abrupt = false // it was already down
 	case f.Source == FromSystemd && f.Abrupt:
@@ -112,17 +112,17 @@ func (r factLog) correctHandOver(f Fact) Fact {
 	if !f.HandOver && !f.Pending {
 		return f
 	}
-	var end time.Time
+	var end Point
 	for _, a := range r.bySubject[SubjectAddress] {
 		switch {
 		case a.HandOver && a.Node == f.Node && !a.At.After(f.At):
-			end = a.At.Add(shortestHandOver)
-		case a.Yes && a.At.Before(end):
-			end = a.At
+			end = Point{At: a.At.Add(shortestHandOver), Basis: Estimated, How: "the hand-over on " + f.Node + " may have ended"}
+		case a.Yes && a.At.Before(end.At):
+			end = a.point()
 		}
 	}
-	if end.After(f.At) {
-		f.At, f.Basis, f.How = end, Estimated, "new connections no longer reached "+f.Node+" after its hand-over"
+	if end.At.After(f.At) {
+		f.At, f.Basis, f.How = end.At, end.Basis, end.How
 	}
 	return f
 }

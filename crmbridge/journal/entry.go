@@ -131,11 +131,11 @@ func Summarize(r incident.Record) string {
 		if times := len(r.Interruptions); times > 1 {
 			text += fmt.Sprintf(" in %d interruptions", times)
 		}
-		if r.From != r.To {
-			text += fmt.Sprintf("; the floating IP moved from %s to %s", r.From, r.To)
-		}
 	case r.Outcome == incident.Unaffected && r.To != "": // "" before the service was first started
 		text += "; the service was not interrupted"
+	}
+	if r.From != r.To && r.From != "" && r.To != "" {
+		text += fmt.Sprintf("; the floating IP moved from %s to %s", r.From, r.To)
 	}
 	if r.Open {
 		text += "; the incident is still open"

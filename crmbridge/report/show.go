@@ -60,6 +60,8 @@ func (p Printer) printRecord(x incident.Record) {
 	switch {
 	case x.Outcome == incident.Waited && x.From == x.To:
 		fact("Interruption", "%s, only for writes; the floating IP stayed on %s", formatDuration(x.Interruption()), x.To)
+	case x.Outcome == incident.Waited:
+		fact("Interruption", "%s, only for writes; the floating IP moved from %s to %s", formatDuration(x.Interruption()), x.From, x.To)
 	case x.To == "" && len(x.Interruptions) > 0:
 		fact("Interruption", "no end recorded; the floating IP was on %s", x.From)
 	case x.Interruption() > 0 && x.From == x.To:

@@ -46,6 +46,7 @@ type record struct {
 
 	Clocks        []incident.ClockState   `json:"clocks"`
 	Interruptions []incident.Interruption `json:"interruptions"`
+	Facts         []incident.Fact         `json:"facts"`
 
 	Phases []struct {
 		Name     string        `json:"name"`
@@ -115,6 +116,10 @@ func checkFailoverRecords(t *testing.T, f *fixture) {
 				t.Logf("%s: %+v", node, r)
 				if r.Planned != fault.planned || r.Cause.Node != "" && !fault.planned && r.Cause.Node != victim || r.From != victim {
 					t.Errorf("%s: planned %v, cause on %s, moved from %s; want planned %v on %s", node, r.Planned, r.Cause.Node, r.From, fault.planned, victim)
+				}
+				isHandOver := slices.ContainsFunc(r.Facts, func(fact incident.Fact) bool { return fact.HandOver })
+				if want := fault.planned && node == victim; isHandOver != want {
+					t.Errorf("%s: the record has a hand-over: %t, want %t", node, isHandOver, want)
 				}
 				if late := r.written.Sub(r.End.At); late > maxRecordLag {
 					t.Errorf("%s: written %v after its end", node, late)
