@@ -30,7 +30,7 @@ const smallGCache = "16M"
 
 // comparisonNote is for the results that were measured on a lab from startComparisonLab.
 const comparisonNote = "The running servers, Pacemaker, crmbridge and the client had a higher priority than the rest of the lab. " +
-	"The servers had GCACHE_SIZE=" + smallGCache + ", and their disks were not flushed."
+	"The servers had GCACHE_SIZE=" + smallGCache + ", and their disks were not flushed. All Corosync processes shared one core."
 
 // startComparisonLab starts a lab with crmbridge, whose nodes delay each other as little as possible.
 // Such a delay is an interruption for a client, but crmbridge has no event for it. The caller starts
@@ -42,7 +42,25 @@ func startComparisonLab(t *testing.T) *fixture {
 	f.installCrmbridge(t)
 	f.prioritizeNodes(t)
 	f.disableFlushes(t)
+	f.pinCorosync(t)
 	return f
+}
+
+// pinCorosync restricts Corosync on all nodes to the same core, also after a boot. When a node joins,
+// Corosync is busy on every node, and with its real-time priority it would take all cores of a
+// small machine from the servers. It is only restricted once it has started, so that its start does
+// not delay the token of the other nodes.
+func (f *fixture) pinCorosync(t *testing.T) {
+	t.Helper()
+	const script = `core=$(grep Cpus_allowed_list /proc/self/status | grep -o '[0-9]*$')
+		pin="/usr/bin/taskset --all-tasks --cpu-list --pid $core"
+		$pin "$(pidof corosync)"
+		mkdir -p /etc/systemd/system/corosync.service.d
+		printf '[Service]\nExecStartPost=+%s $MAINPID\n' "$pin" >/etc/systemd/system/corosync.service.d/core.conf
+		systemctl daemon-reload`
+	for _, node := range lab.NodeNames() {
+		f.run(t, node, "sh", "-ec", script)
+	}
 }
 
 // disableFlushes makes the data disks behave like disks with a protected write cache, also after a
