@@ -61,7 +61,7 @@ func TestClusterChecks(t *testing.T) {
 		{"no fence device", func(s *cib.State) { s.Resources = s.Resources[1:] }, Error, "no fence device"},
 		{"quorum ignored", property("no-quorum-policy", "ignore"), Error, "two parts of the cluster"},
 		{"maintenance", property("maintenance-mode", "true"), Error, "neither monitored nor recovered"},
-		{"no transition-delay", func(s *cib.State) { s.Properties = nil }, Warning, "pcs property set transition-delay=200ms"},
+		{"no transition-delay", func(s *cib.State) { s.Properties = nil }, Warning, "pcs property set transition-delay=250ms"},
 		{"a transition-delay of 0", func(s *cib.State) { s.Properties[0].Value = "0s" }, Warning, "one second longer"},
 		{"the old name of transition-delay", func(s *cib.State) { s.Properties[0].Name = "crmd-transition-delay" }, OK, ""},
 		{"an offline node", func(s *cib.State) { s.NodeStates[1].Online = false }, Error, "db2 is offline"},

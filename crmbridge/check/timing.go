@@ -65,7 +65,7 @@ func checkTransitionDelay(s cib.State) []Finding {
 		return nil
 	}
 	return []Finding{{"Timing", Warning, "transition-delay is not set, so a failover after the loss of a node takes one second longer",
-		"pcs property set transition-delay=200ms --force (without --force, pcs rejects a value in milliseconds)"}}
+		"pcs property set transition-delay=250ms --force (without --force, pcs rejects a value in milliseconds)"}}
 }
 
 // checkMonitor checks that a resource has a recurring monitor with this role or without a role. It

@@ -49,7 +49,7 @@ func TestHeartbeatCommands(t *testing.T) {
 	commands := string(out)
 	for _, want := range []string{
 		"pcs cluster cib old.xml\n", " resource create galera ocf:heartbeat:galera ", " resource create vip ocf:heartbeat:IPaddr2 ",
-		" property set transition-delay=200ms ", " constraint order promote galera-clone then start vip ", "pcs cluster cib-push new.xml ",
+		" property set transition-delay=250ms ", " constraint order promote galera-clone then start vip ", "pcs cluster cib-push new.xml ",
 		" op monitor interval=1s timeout=30s role=Promoted ", " op monitor interval=1s timeout=30s meta ",
 	} {
 		if strings.Count(commands, want) != 1 {

@@ -213,10 +213,11 @@ configure_properties() {
   edit property set "stonith-enabled=$fencing" no-quorum-policy=stop 'load-threshold=100000%'
   # transition-delay: if updates of the CIB are pending when a transition is calculated, Pacemaker
   # 2.1.5 first sleeps for one second (do_pe_invoke_callback in controld_schedulerd.c). This happens
-  # whenever a node is lost. With the delay, the updates are complete: on a busy machine they took
-  # 70 ms (median of 63), and at most 208 ms.
+  # whenever a node is lost. With the delay, the updates are complete. It must be well above 210 ms:
+  # Corosync refuses messages until the new membership is synchronized, and Pacemaker then waits this
+  # long before it sends them again (crm_cs_flush in lib/cluster/cpg.c).
   # --force: pcs 0.11.5 rejects milliseconds, but Pacemaker accepts them.
-  edit property set transition-delay=200ms --force
+  edit property set transition-delay=250ms --force
   # The floating IP does not move when a node returns, because each move interrupts the clients.
   edit resource defaults update resource-stickiness=100
 }
