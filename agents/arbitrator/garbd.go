@@ -1,14 +1,17 @@
 package main
 
 import (
+	"bufio"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"os/exec"
 	"os/user"
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"syscall"
 	"time"
 
@@ -19,9 +22,13 @@ import (
 // can hang (signal_handler in garb/garb_recv_loop.cpp), but only after garbd has left the cluster.
 const endTime = 3 * time.Second
 
-// joinTime is the time for garbd to join the cluster. If it ended before, the members would wait for
-// it (evs.install_timeout), and could not commit meanwhile.
-const joinTime = time.Second
+// joinTimeout limits the wait for a garbd that cannot join, counted from its start. A join was seen
+// to take 0.3 to 1.4 s. Together with endTime, it is below TimeoutStopSec of the unit.
+const joinTimeout = 5 * time.Second
+
+// joinedMessage is in the line that garbd logs when it has joined (gcs_shift_state in
+// gcs/src/gcs.cpp). garbd has no interface to ask for its state.
+const joinedMessage = "Shifting JOINED -> SYNCED"
 
 // endSignal makes garbd leave the cluster before it ends. Debian's garb.service uses the same
 // signal.
@@ -64,7 +71,8 @@ func providerOptions(server string) string {
 type garbd struct {
 	process *os.Process
 	started time.Time
-	ended   chan string // receives the exit status once
+	joined  chan struct{} // closed when garbd has joined the cluster for the first time
+	ended   chan string   // receives the exit status once
 }
 
 // startGarbd starts garbd as the user of the server and does not wait until it has joined.
@@ -78,26 +86,52 @@ func startProgram(program string, s arbitrator.Settings) (*garbd, error) {
 	}
 	cmd := exec.Command(program, garbdArguments(s)...) //nolint:noctx // a context would kill it
 	cmd.Dir = "/"
-	cmd.Stdout, cmd.Stderr = os.Stdout, os.Stderr
+	cmd.Stdout = os.Stdout
 	cmd.SysProcAttr = &syscall.SysProcAttr{Credential: credential}
+	log, err := cmd.StderrPipe()
+	if err != nil {
+		return nil, fmt.Errorf("create a pipe for the log of garbd: %w", err)
+	}
 	if err := cmd.Start(); err != nil {
 		return nil, fmt.Errorf("start garbd: %w", err)
 	}
-	g := &garbd{process: cmd.Process, started: time.Now(), ended: make(chan string, 1)}
+	g := &garbd{process: cmd.Process, started: time.Now(), joined: make(chan struct{}), ended: make(chan string, 1)}
 	go func() {
+		g.forwardLog(log)
 		_ = cmd.Wait() // ProcessState has the same result
 		g.ended <- cmd.ProcessState.String()
 	}()
 	return g, nil
 }
 
-// stop makes garbd leave the cluster and waits until it has ended. If garbd has just started, it
-// joins the cluster first. If it does not end after endTime, it is killed, which is no error.
+// forwardLog copies garbd's log to standard error until garbd ends. It closes g.joined at the first
+// joinedMessage.
+func (g *garbd) forwardLog(log io.Reader) {
+	markJoined := sync.OnceFunc(func() { close(g.joined) })
+	lines := bufio.NewReader(log)
+	for {
+		line, err := lines.ReadString('\n')
+		fmt.Fprint(os.Stderr, line)
+		if strings.Contains(line, joinedMessage) {
+			markJoined()
+		}
+		if err != nil {
+			return
+		}
+	}
+}
+
+// stop makes garbd leave the cluster and waits until it has ended. If it does not end after endTime,
+// it is killed, which is no error.
+//
+// If garbd is still joining, stop first waits for the join. An earlier signal would end garbd
+// without a message to the members, and they could not commit until they have excluded it.
 func (g *garbd) stop() error {
 	select {
 	case <-g.ended:
 		return nil
-	case <-time.After(joinTime - time.Since(g.started)):
+	case <-g.joined:
+	case <-time.After(joinTimeout - time.Since(g.started)):
 	}
 	for _, signal := range []syscall.Signal{endSignal, syscall.SIGKILL} {
 		if err := g.process.Signal(signal); err != nil && !errors.Is(err, os.ErrProcessDone) {

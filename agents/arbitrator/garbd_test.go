@@ -1,13 +1,15 @@
 package main
 
 import (
+	"errors"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
+	"syscall"
 	"testing"
-	"time"
 
 	"holdfast/agents/internal/arbitrator"
 	"holdfast/tests/executable"
@@ -37,22 +39,53 @@ func TestProviderOptions(t *testing.T) {
 	}
 }
 
-// If garbd ended while it joins the cluster, all writes would be delayed. So stop waits for joinTime.
-func TestStopWaitsForJoin(t *testing.T) {
+// If garbd ended while it joins the cluster, all writes would be delayed. Like garbd, the script
+// leaves in order only after it has joined.
+func TestStopWaitsForSlowJoin(t *testing.T) {
 	t.Parallel()
-	garbd := filepath.Join(t.TempDir(), "garbd")
-	executable.Write(t, garbd, "#!/bin/sh\nexec sleep 60\n")
-	begin := time.Now()
-	g, err := startProgram(garbd, arbitrator.Settings{})
-	if err != nil {
-		t.Fatal(err)
-	}
+	left := filepath.Join(t.TempDir(), "left")
+	g := startScript(t, `echo "INFO: Shifting CLOSED -> OPEN (TO: 0)" >&2
+		sleep 1.5
+		trap 'touch `+left+`; exit' INT
+		echo "INFO: Shifting JOINED -> SYNCED (TO: 7)" >&2
+		echo "INFO: Shifting JOINED -> SYNCED (TO: 9)" >&2
+		while :; do sleep 0.1; done`)
 	if err := g.stop(); err != nil {
 		t.Error(err)
 	}
-	if age := time.Since(begin); age < joinTime {
-		t.Errorf("garbd was stopped after %v, want at least %v", age, joinTime)
+	if _, err := os.Stat(left); err != nil {
+		t.Errorf("garbd did not leave the cluster: %v", err)
 	}
+	select {
+	case <-g.joined:
+	default:
+		t.Error("the join was not noticed")
+	}
+}
+
+// A garbd that finds no cluster must not prevent the start of the server.
+func TestStopWithoutJoin(t *testing.T) {
+	t.Parallel()
+	g := startScript(t, "exec sleep infinity")
+	g.started = g.started.Add(-joinTimeout)
+	if err := g.stop(); err != nil {
+		t.Error(err)
+	}
+	if err := g.process.Signal(syscall.Signal(0)); !errors.Is(err, os.ErrProcessDone) {
+		t.Errorf("garbd has not ended: %v", err)
+	}
+}
+
+// startScript starts a shell script instead of garbd.
+func startScript(t *testing.T, script string) *garbd {
+	t.Helper()
+	program := filepath.Join(t.TempDir(), "garbd")
+	executable.Write(t, program, "#!/bin/sh\n"+script+"\n")
+	g, err := startProgram(program, arbitrator.Settings{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return g
 }
 
 // The TLS key can be readable only for a group like ssl-cert, to which the user of the server belongs.
