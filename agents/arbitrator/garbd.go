@@ -22,8 +22,9 @@ import (
 // can hang (signal_handler in garb/garb_recv_loop.cpp), but only after garbd has left the cluster.
 const endTime = 3 * time.Second
 
-// joinTimeout limits the wait for a garbd that cannot join, counted from its start. A join was seen
-// to take 0.3 to 1.4 s. Together with endTime, it is below TimeoutStopSec of the unit.
+// joinTimeout limits the wait for a garbd that cannot join, counted from its start. Together with
+// endTime, it is below TimeoutStopSec of the unit. A join was seen to take 0.3 to 0.9 s, and up to
+// 3.3 s during a switch to encryption.
 const joinTimeout = 5 * time.Second
 
 // joinedMessage is in the line that garbd logs when it has joined (gcs_shift_state in
