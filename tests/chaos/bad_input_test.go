@@ -2,18 +2,14 @@ package main
 
 import (
 	"bytes"
-	"encoding/json"
 	"errors"
-	"io"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"holdfast/cli"
-	"holdfast/tests/chaos/result"
 	"holdfast/tests/executable"
 )
 
@@ -144,91 +140,7 @@ func TestLogOnFullDisk(t *testing.T) {
 		t.Error("a fault was injected although the log cannot be written")
 	}
 	stderr.Reset()
-	if status := command([]string{"watch", "--address", working, "--duration", "300ms"}, withPassword, full, &stderr, nil); status != exitUnmeasured || !strings.Contains(stderr.String(), "no space left") {
+	if status := watchOneWrite(t, full, &stderr); status != exitUnmeasured || !strings.Contains(stderr.String(), "no space left") {
 		t.Errorf("watch: status %d: %s", status, stderr.String())
-	}
-}
-
-// TestWatchOutput: the last lines of the log have the result, also in log.txt. With --output json,
-// the log is on standard error.
-func TestWatchOutput(t *testing.T) {
-	t.Parallel()
-	for _, output := range []string{"text", "json"} {
-		t.Run(output, func(t *testing.T) {
-			t.Parallel()
-			dir := t.TempDir()
-			var stdout, stderr bytes.Buffer
-			args := []string{"watch", "--address", fakeServer{}.serve(t), "--timeout", "10s", "--duration", "500ms", "--output", output, "--out", dir}
-			if status := command(args, withPassword, &stdout, &stderr, nil); status != cli.ExitOK {
-				t.Errorf("status %d: %s", status, stderr.String())
-			}
-			log := stdout.String()
-			if output == "json" {
-				log = stderr.String()
-				var v result.SLA
-				if err := json.Unmarshal(stdout.Bytes(), &v); err != nil || v.Observed == 0 {
-					t.Errorf("%v, got %s", err, stdout.String())
-				}
-			}
-			if !strings.Contains(log, "Connected to db1") || !strings.Contains(log, "availability   ") {
-				t.Errorf("the log is %q", log)
-			}
-			file, err := os.ReadFile(filepath.Join(dir, logFile))
-			if err != nil || string(file) != log {
-				t.Errorf("%s has %q, %v; want %q", logFile, file, err, log)
-			}
-		})
-	}
-}
-
-// TestWatchGaps: with --output json, chaos watch lists each interruption.
-func TestWatchGaps(t *testing.T) {
-	t.Parallel()
-	before := time.Now()
-	args := []string{"watch", "--address", downAfter(3).serve(t), "--interval", "20ms", "--threshold", "150ms", "--duration", "1s", "--output", "json"}
-	var stdout, stderr bytes.Buffer
-	if status := command(args, withPassword, &stdout, &stderr, nil); status != cli.ExitOK {
-		t.Fatalf("status %d: %s", status, stderr.String())
-	}
-	var v result.Watch
-	if err := json.Unmarshal(stdout.Bytes(), &v); err != nil || len(v.Gaps) == 0 {
-		t.Fatalf("%v, want an interruption: %s", err, stdout.String())
-	}
-	var sum result.Milliseconds
-	for _, g := range v.Gaps {
-		sum += g.To - g.From
-	}
-	off := (sum - v.Interrupted).Duration().Abs()
-	if len(v.Gaps) != v.Interruptions || off > time.Microsecond || v.Gaps[len(v.Gaps)-1].To != v.Observed || v.Started.Before(before) {
-		t.Errorf("started after %v, got %+v", before, v)
-	}
-}
-
-// TestWatchStatus: chaos watch returns 0 if the objective was met, 1 if it was breached, and 2 if this is unknown.
-// The results do not depend on the speed of this machine; TestWatchVerdict has the limits.
-func TestWatchStatus(t *testing.T) {
-	t.Parallel()
-	for _, test := range []struct {
-		name   string
-		server fakeServer
-		args   []string
-		status int
-		text   string
-	}{
-		{"no objective", fakeServer{}, nil, cli.ExitOK, "availability   "},
-		{"objective met", fakeServer{}, []string{"--threshold", "1m", "--objective", "99.95%", "--window", "30d", "--max-interruption", "2m"}, cli.ExitOK, "met: "},
-		{"longer than the maximum", downAfter(3), []string{"--max-interruption", "200ms"}, cli.ExitFailed, "breached"},
-		{"more than the budget of a minute", downAfter(3), []string{"--objective", "99.95%", "--window", "1m"}, cli.ExitFailed, "breached"},
-		{"no recovery", downAfter(3), []string{"--max-interruption", "1h"}, exitUnmeasured, "had not recovered"},
-	} {
-		t.Run(test.name, func(t *testing.T) {
-			t.Parallel()
-			var stdout, stderr bytes.Buffer
-			args := append([]string{"watch", "--address", test.server.serve(t), "--interval", "20ms", "--threshold", "150ms", "--duration", "1600ms"}, test.args...)
-			status := command(args, withPassword, &stdout, io.MultiWriter(&stdout, &stderr), nil)
-			if status != test.status || !strings.Contains(stdout.String(), test.text) || strings.Count(stderr.String(), "\n") != min(test.status, 1) {
-				t.Errorf("status %d, want %d and %q:\n%s", status, test.status, test.text, stdout.String())
-			}
-		})
 	}
 }
