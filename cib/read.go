@@ -119,8 +119,8 @@ func scheduleOf(e *etree.Element) (Schedule, error) {
 	s := Schedule{ID: attribute(e, "id"), Resource: attribute(e.Parent().Parent(), "id"), Action: attribute(e, "name"), Role: roleName(attribute(e, "role"))}
 	s.Disabled = attribute(e, "enabled") != "" && !IsTrue(attribute(e, "enabled"))
 	var errs [2]error
-	s.Interval, errs[0] = parseDuration(e, "interval")
-	s.Timeout, errs[1] = parseDuration(e, "timeout")
+	s.Interval, errs[0] = readDuration(e, "interval")
+	s.Timeout, errs[1] = readDuration(e, "timeout")
 	return s, errors.Join(errs[:]...)
 }
 
@@ -145,12 +145,22 @@ func roleName(role string) string {
 	return role
 }
 
-// parseDuration parses an attribute as Pacemaker does (crm_get_msec in lib/common/utils.c). The
-// default unit is a second. A missing attribute is 0. An ISO 8601 interval is an error.
-func parseDuration(e *etree.Element, name string) (time.Duration, error) {
-	text := strings.TrimSpace(attribute(e, name))
+// readDuration parses an attribute with [ParseDuration].
+func readDuration(e *etree.Element, name string) (time.Duration, error) {
+	text := attribute(e, name)
+	d, ok := ParseDuration(text)
+	if !ok {
+		return 0, fmt.Errorf("%w: %s=%q", ErrMalformed, name, text)
+	}
+	return d, nil
+}
+
+// ParseDuration parses a duration as Pacemaker does (crm_get_msec in lib/common/utils.c). The
+// default unit is a second. An empty text is 0. It returns false for an ISO 8601 interval.
+func ParseDuration(text string) (time.Duration, bool) {
+	text = strings.TrimSpace(text)
 	if text == "" {
-		return 0, nil
+		return 0, true
 	}
 	digits := len(text) - len(strings.TrimLeft(text, "0123456789"))
 	n, err := strconv.ParseInt(text[:digits], 10, 32)
@@ -159,9 +169,9 @@ func parseDuration(e *etree.Element, name string) (time.Duration, error) {
 		"us": time.Microsecond, "usec": time.Microsecond, "m": time.Minute, "min": time.Minute, "h": time.Hour, "hr": time.Hour,
 	}[strings.TrimSpace(text[digits:])]
 	if err != nil || !known {
-		return 0, fmt.Errorf("%w: %s=%q", ErrMalformed, name, text)
+		return 0, false
 	}
-	return time.Duration(n) * unit, nil
+	return time.Duration(n) * unit, true
 }
 
 // nodeStateOf parses a <node_state>. Since Pacemaker 2.1.7, in_ccm and crmd are timestamps, and 0

@@ -58,7 +58,7 @@ func (d *Document) State() State {
 	}
 	timeout := findDefaultTimeout(d.root)
 	var err error
-	if s.DefaultTimeout, err = parseDuration(timeout, "value"); err != nil {
+	if s.DefaultTimeout, err = readDuration(timeout, "value"); err != nil {
 		s.Unreadable = append(s.Unreadable, Unreadable{Path: pathOf(timeout), Problem: err.Error()})
 	}
 	return s

@@ -22,7 +22,7 @@ func healthyCluster() cib.State {
 		Cluster:    cib.Cluster{Quorate: true, DC: "1"},
 		Nodes:      []cib.Node{{ID: "1", Name: "db1"}, {ID: "2", Name: "db2"}},
 		NodeStates: []cib.NodeState{{ID: "1", Name: "db1", Member: true, Online: true}, {ID: "2", Name: "db2", Member: true, Online: true}},
-		Properties: []cib.Property{{Name: "transition-delay", Value: "200ms"}},
+		Properties: []cib.Property{{Name: "transition-delay", Value: "250ms"}},
 		Resources:  []cib.Resource{{ID: "fence", Class: "stonith"}, {ID: "vip", Type: "IPaddr2"}, {ID: "galera", Type: "galera"}},
 		Schedules: []cib.Schedule{
 			{Resource: "fence", Action: "monitor", Interval: 2 * time.Minute},
@@ -63,6 +63,9 @@ func TestClusterChecks(t *testing.T) {
 		{"maintenance", property("maintenance-mode", "true"), Error, "neither monitored nor recovered"},
 		{"no transition-delay", func(s *cib.State) { s.Properties = nil }, Warning, "pcs property set transition-delay=250ms"},
 		{"a transition-delay of 0", func(s *cib.State) { s.Properties[0].Value = "0s" }, Warning, "one second longer"},
+		{"a short transition-delay", func(s *cib.State) { s.Properties[0].Value = "200ms" }, Warning, "transition-delay is only 200ms"},
+		{"a transition-delay without a unit", func(s *cib.State) { s.Properties[0].Value = "1" }, OK, ""},
+		{"a transition-delay in ISO 8601", func(s *cib.State) { s.Properties[0].Value = "PT1S" }, OK, ""},
 		{"the old name of transition-delay", func(s *cib.State) { s.Properties[0].Name = "crmd-transition-delay" }, OK, ""},
 		{"an offline node", func(s *cib.State) { s.NodeStates[1].Online = false }, Error, "db2 is offline"},
 		{"no DC", func(s *cib.State) { s.Cluster.DC = "" }, Error, "has no DC"},

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"holdfast/cib"
@@ -28,6 +27,9 @@ const (
 	minPromoteTimeout = 300 * time.Second
 	// maxTokenTimeout is the longest token timeout: above it, the loss of a node is detected late.
 	maxTokenTimeout = 5 * time.Second
+	// minTransitionDelay is the shortest transition-delay. After the loss of a node, an update of the
+	// CIB can be 210 ms late (crm_cs_flush in lib/cluster/cpg.c of Pacemaker 2.1.5).
+	minTransitionDelay = 250 * time.Millisecond
 )
 
 // checkTiming checks the monitors of fence devices, floating IPs and galera, the timeouts of
@@ -56,16 +58,20 @@ func checkTiming(s cib.State) []Finding {
 	return found
 }
 
-// checkTransitionDelay checks that transition-delay is set. Without it, Pacemaker's scheduler is
-// invoked while the loss of a node is still being written to the CIB, and the controller then
+// checkTransitionDelay checks that transition-delay is long enough. Otherwise Pacemaker's scheduler
+// is invoked while the loss of a node is still being written to the CIB, and the controller then
 // sleeps for a second (do_pe_invoke_callback in controld_schedulerd.c of 2.1.5).
 func checkTransitionDelay(s cib.State) []Finding {
-	delay := s.Property("transition-delay", s.Property("crmd-transition-delay", "0"))
-	if strings.Trim(delay, "0ms ") != "" {
+	delay, ok := cib.ParseDuration(s.Property("transition-delay", s.Property("crmd-transition-delay", "0")))
+	if !ok || delay >= minTransitionDelay { // Pacemaker also accepts ISO 8601 here, which has whole seconds
 		return nil
 	}
-	return []Finding{{"Timing", Warning, "transition-delay is not set, so a failover after the loss of a node takes one second longer",
-		"pcs property set transition-delay=250ms --force (without --force, pcs rejects a value in milliseconds)"}}
+	what := "transition-delay is not set, so a failover after the loss of a node takes one second longer"
+	if delay > 0 {
+		what = fmt.Sprintf("transition-delay is only %v, so a failover after the loss of a node can take one second longer", delay)
+	}
+	return []Finding{{"Timing", Warning, what,
+		fmt.Sprintf("pcs property set transition-delay=%v --force (without --force, pcs rejects a value in milliseconds)", minTransitionDelay)}}
 }
 
 // checkMonitor checks that a resource has a recurring monitor with this role or without a role. It
