@@ -141,7 +141,7 @@ func (o *observation) recordAttempt(a client.NumberedAttempt) {
 		return
 	}
 	if verdict == ledger.Acknowledged {
-		o.streak.AddAnswer(a.Done)
+		o.streak.AddAnswer(outage.Answer{Intended: a.Intended, At: a.Done})
 		o.holder = a.Answer.Node
 	}
 	o.config.OnAttempt(o.origin, a.Attempt)

@@ -48,7 +48,7 @@ func (o *observation) answer(s service) {
 		time.Sleep(time.Duration(up[0])*time.Millisecond - o.now())
 		for o.now() < time.Duration(up[1])*time.Millisecond {
 			o.mu.Lock()
-			o.streak.AddAnswer(o.now())
+			o.streak.AddAnswer(outage.Answer{Intended: o.now(), At: o.now()})
 			o.mu.Unlock()
 			time.Sleep(10 * time.Millisecond)
 		}

@@ -28,7 +28,7 @@ func simulateWaits(before, after steadyWait, s service, injection time.Duration)
 		now := time.Duration(tick) * 10 * time.Millisecond
 		for _, up := range s {
 			if ms := tick * 10; ms >= up[0] && ms < up[1] {
-				streak.AddAnswer(now)
+				streak.AddAnswer(outage.Answer{Intended: now, At: now})
 			}
 		}
 		start, isInjected := ends[injected]

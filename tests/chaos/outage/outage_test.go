@@ -109,7 +109,7 @@ func TestStreak(t *testing.T) {
 	s := outage.Streak{Threshold: threshold}
 	add := func(all []outage.Answer) {
 		for _, a := range all {
-			s.AddAnswer(a.At)
+			s.AddAnswer(a)
 		}
 	}
 	if got := s.Length(0); got != 0 {
@@ -123,11 +123,26 @@ func TestStreak(t *testing.T) {
 		t.Errorf("length since 1.2 s is %v, want 300ms", got)
 	}
 	add(answers("db2", 1700*ms, 1800*ms))
-	s.AddAnswer(1600 * ms) // reported late
+	s.AddAnswer(outage.Answer{Intended: 1598 * ms, At: 1600 * ms}) // reported late
 	if got := s.Length(0); got != 100*ms {
 		t.Errorf("length after a gap is %v, want 100ms", got)
 	}
 	if got := s.SinceLastAnswer(2000 * ms); got != 200*ms {
 		t.Errorf("%v since the last answer, want 200ms", got)
+	}
+}
+
+// TestStreakAfterFault: a late answer to a write from before the fault is no recovery.
+func TestStreakAfterFault(t *testing.T) {
+	const fault = time.Second
+	s := outage.Streak{Threshold: 2 * time.Second}
+	s.AddAnswer(outage.Answer{Intended: 900 * ms, At: 910 * ms})
+	s.AddAnswer(outage.Answer{Intended: 990 * ms, At: 1800 * ms})
+	if got := s.Length(fault); got != 0 {
+		t.Errorf("after a late answer, the length is %v, want 0", got)
+	}
+	s.AddAnswer(outage.Answer{Intended: 1850 * ms, At: 1900 * ms})
+	if got := s.Length(fault); got != 900*ms {
+		t.Errorf("after a new write, the length is %v, want 900ms", got)
 	}
 }

@@ -9,25 +9,27 @@ type Streak struct {
 
 	answered    bool
 	since, last time.Duration // the first answer after the last gap, and the last answer
+	intended    time.Duration // the latest scheduled start of an answered write
 }
 
-// AddAnswer adds an answer. It ignores answers that are older than the last one, because goroutines may report them
-// out of order.
-func (s *Streak) AddAnswer(at time.Duration) {
-	if s.answered && at <= s.last {
+// AddAnswer adds an answer. An answer that is older than the last one does not change the gaps,
+// because goroutines may report answers out of order.
+func (s *Streak) AddAnswer(a Answer) {
+	s.intended = max(s.intended, a.Intended)
+	if s.answered && a.At <= s.last {
 		return
 	}
-	if !s.answered || at-s.last >= s.Threshold {
-		s.since = at
+	if !s.answered || a.At-s.last >= s.Threshold {
+		s.since = a.At
 	}
-	s.answered, s.last = true, at
+	s.answered, s.last = true, a.At
 }
 
 // Length returns how long the service has been available: from the first answer after the last
-// gap, or from start if that is later, to the last answer. It is 0 if there is no answer after
-// start.
+// gap, or from start if that is later, to the last answer. It is 0 until a write that began
+// after start is answered, because a late answer does not show that the service accepts new writes.
 func (s *Streak) Length(start time.Duration) time.Duration {
-	if !s.answered {
+	if !s.answered || s.intended < start {
 		return 0
 	}
 	return max(0, s.last-max(s.since, start))
