@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/beevik/etree"
@@ -171,71 +172,79 @@ func TestUpdateWithoutChanges(t *testing.T) {
 // TestUpdateOfLostAttribute: the CIB lacks the attribute until the attribute manager writes all attributes again.
 // This also works if the caller waits only for a second.
 func TestUpdateOfLostAttribute(t *testing.T) {
-	a := &attrd{values: map[string]string{}, lag: -1}
-	c := &Cluster{run: a.run, sendToAttrd: refuse, visibleTimeout: visibleTimeout, visibleInCIB: notInCIB}
-	ctx, cancel := context.WithTimeout(t.Context(), time.Second)
-	defer cancel()
-	if err := c.Update(ctx, Change{"db1", "x", "1"}); err != nil || !slices.Contains(a.commands, "attrd_updater --refresh") {
-		t.Errorf("%v, ran %q", err, a.commands)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		a := &attrd{values: map[string]string{}, lag: -1}
+		c := &Cluster{run: a.run, sendToAttrd: refuse, visibleTimeout: visibleTimeout, visibleInCIB: notInCIB}
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		if err := c.Update(ctx, Change{"db1", "x", "1"}); err != nil || !slices.Contains(a.commands, "attrd_updater --refresh") {
+			t.Errorf("%v, ran %q", err, a.commands)
+		}
+	})
 }
 
 // TestUpdateWhileAnotherNodeWrites: another node sets the attribute just after the deletion. Update must delete it
 // again.
 func TestUpdateWhileAnotherNodeWrites(t *testing.T) {
-	a := &attrd{values: map[string]string{"x": "1"}}
-	var deletions int
-	c := &Cluster{sendToAttrd: refuse, visibleTimeout: time.Second, visibleInCIB: notInCIB,
-		run: func(ctx context.Context, name string, args ...string) ([]byte, error) {
-			out, err := a.run(ctx, name, args...)
-			if slices.Contains(args, "--delete") {
-				if deletions++; deletions == 1 {
-					a.values["x"] = "2"
+	synctest.Test(t, func(t *testing.T) {
+		a := &attrd{values: map[string]string{"x": "1"}}
+		var deletions int
+		c := &Cluster{sendToAttrd: refuse, visibleTimeout: time.Second, visibleInCIB: notInCIB,
+			run: func(ctx context.Context, name string, args ...string) ([]byte, error) {
+				out, err := a.run(ctx, name, args...)
+				if slices.Contains(args, "--delete") {
+					if deletions++; deletions == 1 {
+						a.values["x"] = "2"
+					}
 				}
-			}
-			return out, err
-		},
-	}
-	if err := c.Update(t.Context(), Change{"db1", "x", ""}); err != nil || a.values["x"] != "" {
-		t.Errorf("%v, x=%q", err, a.values["x"])
-	}
+				return out, err
+			},
+		}
+		if err := c.Update(t.Context(), Change{"db1", "x", ""}); err != nil || a.values["x"] != "" {
+			t.Errorf("%v, x=%q", err, a.values["x"])
+		}
+	})
 }
 
 // The timeout usually ends while the CIB is read.
 func TestUpdateTimeout(t *testing.T) {
-	a := &attrd{values: map[string]string{}, lag: -1}
-	reads := 0
-	c := &Cluster{run: a.run, sendToAttrd: refuse, visibleTimeout: 50 * time.Millisecond, visibleInCIB: func(ctx context.Context, _ []Change) bool {
-		if reads++; reads > 1 {
-			<-ctx.Done()
+	synctest.Test(t, func(t *testing.T) {
+		a := &attrd{values: map[string]string{}, lag: -1}
+		reads := 0
+		c := &Cluster{run: a.run, sendToAttrd: refuse, visibleTimeout: 50 * time.Millisecond, visibleInCIB: func(ctx context.Context, _ []Change) bool {
+			if reads++; reads > 1 {
+				<-ctx.Done()
+			}
+			return false
+		}}
+		err := c.Update(t.Context(), Change{"db1", "x", "1"})
+		if !errors.Is(err, ErrNotVisible) || !strings.HasPrefix(err.Error(), "x on db1: ") {
+			t.Errorf("got %v, want ErrNotVisible", err)
 		}
-		return false
-	}}
-	err := c.Update(t.Context(), Change{"db1", "x", "1"})
-	if !errors.Is(err, ErrNotVisible) || !strings.HasPrefix(err.Error(), "x on db1: ") {
-		t.Errorf("got %v, want ErrNotVisible", err)
-	}
+	})
 }
 
 // If a transient attribute is deleted, crm_mon shows the permanent one with the same name. So only the CIB shows the
 // deletion. On an overloaded node this can take longer.
 func TestDeletionWithPermanentAttribute(t *testing.T) {
-	a := &attrd{values: map[string]string{"x": "1"}}
-	reads := 0
-	c := &Cluster{sendToAttrd: refuse, visibleTimeout: time.Minute,
-		run: func(ctx context.Context, name string, args ...string) ([]byte, error) {
-			if name != "crm_mon" {
-				return nil, nil
-			}
-			return a.run(ctx, name, args...)
-		},
-		visibleInCIB: func(context.Context, []Change) bool { reads++; return reads > 2 },
-	}
-	ctx, cancel := context.WithTimeout(t.Context(), time.Second)
-	defer cancel()
-	if err := c.Update(ctx, Change{"db1", "x", ""}); err != nil {
-		t.Error(err)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		a := &attrd{values: map[string]string{"x": "1"}}
+		reads := 0
+		c := &Cluster{sendToAttrd: refuse, visibleTimeout: time.Minute,
+			run: func(ctx context.Context, name string, args ...string) ([]byte, error) {
+				if name != "crm_mon" {
+					return nil, nil
+				}
+				return a.run(ctx, name, args...)
+			},
+			visibleInCIB: func(context.Context, []Change) bool { reads++; return reads > 2 },
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		if err := c.Update(ctx, Change{"db1", "x", ""}); err != nil {
+			t.Error(err)
+		}
+	})
 }
 
 func TestUpdateError(t *testing.T) {
