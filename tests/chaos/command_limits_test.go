@@ -17,6 +17,5 @@ func TestRunLimits(t *testing.T) {
 	checkRuns(t, []runTest{
 		{"the command takes too long", fakeServer{}, []string{"--limit", "8s", "--", "sleep", "600"}, exitNoStart, "sleep was terminated before it returned"},
 		{"no recovery", downWhile(down), []string{"--limit", "8s", "--", "touch", down}, cli.ExitFailed, "(not recovered)"},
-		{"no fault, no recovery", downAfter(20), []string{"--duration", "5s"}, cli.ExitFailed, "the service had not recovered after"},
 	})
 }

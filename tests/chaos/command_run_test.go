@@ -82,6 +82,16 @@ func TestRunUntilSignal(t *testing.T) {
 	}
 }
 
+// TestRunEndsInterrupted: a run without a fault fails if the service is down at its end.
+func TestRunEndsInterrupted(t *testing.T) {
+	t.Parallel()
+	var stdout, stderr strings.Builder
+	status := runUntilFailure(t, &stdout, &stderr, "run", "--no-verify")
+	if message := stderr.String(); status != cli.ExitFailed || !strings.Contains(message, "the service had not recovered after") || strings.Count(message, "\n") != 1 {
+		t.Errorf("status %d: %s\n%s", status, message, stdout.String())
+	}
+}
+
 // TestRunWithoutLedger: a run that would last until a signal ends if its ledger cannot be written.
 func TestRunWithoutLedger(t *testing.T) {
 	t.Parallel()

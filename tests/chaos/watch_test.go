@@ -8,21 +8,12 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
-	"sync/atomic"
-	"syscall"
 	"testing"
 	"time"
 
 	"holdfast/cli"
 	"holdfast/tests/chaos/result"
 )
-
-// The fake server ends these runs when it has seen what the test needs. With --duration, a busy
-// machine can use up the whole time before the first write.
-
-// firstWrite is the number of the first connection that writes. The one before it checks the table.
-const firstWrite = 2
 
 // watchOneWrite runs chaos watch until a write is acknowledged, and returns the exit status. No
 // delay of this machine counts as an interruption.
@@ -39,40 +30,10 @@ func watchOneWrite(t *testing.T, stdout, stderr io.Writer, options ...string) in
 	return command(slices.Concat(args, options), withPassword, stdout, stderr, signals)
 }
 
-// watchFailure runs chaos watch until one write is acknowledged and all others have failed for
-// 300 ms after that. It returns the exit status.
+// watchFailure runs chaos watch with [runUntilFailure].
 func watchFailure(t *testing.T, stdout, stderr io.Writer, options ...string) int {
 	t.Helper()
-	signals, terminate := terminateOnce()
-	var log successLog
-	server := fakeServer{isDown: func(n int) bool {
-		if at := log.success.Load(); at != nil && time.Since(*at) > 300*time.Millisecond {
-			terminate()
-		}
-		return n > firstWrite
-	}}
-	args := []string{"watch", "--address", server.serve(t), "--timeout", "1m", "--interval", "20ms", "--threshold", "150ms"}
-	return command(slices.Concat(args, options), withPassword, io.MultiWriter(stdout, &log), io.MultiWriter(stderr, &log), signals)
-}
-
-// terminateOnce returns a channel for signals, and a function whose first call sends SIGTERM on it.
-// A second signal would abort the run. After a minute, the signal is sent without a call.
-func terminateOnce() (<-chan os.Signal, func()) {
-	signals := make(chan os.Signal, 1)
-	terminate := sync.OnceFunc(func() { signals <- syscall.SIGTERM })
-	time.AfterFunc(time.Minute, terminate)
-	return signals, terminate
-}
-
-// successLog stores when chaos last logged an acknowledged write.
-type successLog struct{ success atomic.Pointer[time.Time] }
-
-func (l *successLog) Write(line []byte) (int, error) {
-	if bytes.Contains(line, []byte(kindSuccess)) {
-		now := time.Now()
-		l.success.Store(&now)
-	}
-	return len(line), nil
+	return runUntilFailure(t, stdout, stderr, append([]string{"watch"}, options...)...)
 }
 
 // TestWatchDuration: with --duration, chaos watch ends without a signal and prints its result.
