@@ -42,7 +42,15 @@ func TestWatchDuration(t *testing.T) {
 	signals, _ := terminateOnce()
 	begin := time.Now()
 	var out bytes.Buffer
-	command([]string{"watch", "--address", fakeServer{}.serve(t), "--duration", "300ms"}, withPassword, &out, &out, signals)
+	args := []string{"watch", "--address", fakeServer{}.serve(t), "--timeout", "1m", "--threshold", "1m", "--duration", "300ms"}
+	status := command(args, withPassword, &out, &out, signals)
+	want := cli.ExitOK
+	if !strings.Contains(out.String(), "Connected to db1") {
+		want = exitUnmeasured // the time was over before the first write
+	}
+	if status != want {
+		t.Errorf("status %d, want %d:\n%s", status, want, out.String())
+	}
 	if took := time.Since(begin); took < 300*time.Millisecond || took >= 50*time.Second || !strings.Contains(out.String(), "availability   ") {
 		t.Errorf("ended after %v:\n%s", took, out.String())
 	}
