@@ -35,7 +35,7 @@ func (o *options) addWatchOptions(flags *pflag.FlagSet) {
 	o.addResultOptions(flags)
 }
 
-// completeWatch checks the options of chaos watch, and reads the password.
+// completeWatch sets the options that chaos watch lacks, checks the others, and reads the password.
 func (o *options) completeWatch(getenv func(string) string) error {
 	o.before, o.after, o.limit, o.noVerify = 1, 1, 2, true
 	if err := o.checkSchedule(); err != nil {
@@ -64,7 +64,7 @@ func runWatch(opt options, stdout, stderr io.Writer, stop stopSignals) error {
 	err = server.CheckTable(limited)
 	cancel()
 	if err != nil {
-		return unmeasuredError("could not start: %w: %s; chaos init creates the table", err, mariadb.Advice(err))
+		return unmeasuredError("could not start: %w: %s; if the table is missing, run chaos init", err, mariadb.Advice(err))
 	}
 	log, asJSON := opt.outputs(stdout, stderr)
 	art, err := openArtifacts(opt.outDir, log, false)
