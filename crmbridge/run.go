@@ -210,8 +210,8 @@ func withoutTime(groups []string, a slog.Attr) slog.Attr {
 }
 
 // followCluster writes events and records to out until ctx ends, which is no error. At the end,
-// also after an error, it writes the records of incidents that are still open. previous describes
-// the previous run of crmbridge; if there was one, the gap since then is written first.
+// unless it could not start, it writes the records of incidents that are still open. previous
+// describes the previous run of crmbridge; if there was one, the gap since then is written first.
 func followCluster(ctx context.Context, o followOptions, previous observe.PreviousRun, out output, log *slog.Logger) error {
 	r := &recorder{tracker: incident.NewTracker(o.node), out: out}
 	r.tracker.Resume(previous.Record)

@@ -44,16 +44,16 @@ func keptAddress(ip netip.Addr) plan.Address {
 	return plan.Address{Prefix: netip.PrefixFrom(ip, ip.BitLen()), Link: "lo"}
 }
 
-// KeepForTCP adds the IPv4 address ip to the loopback interface, but only for TCP: without a route
-// in the table local, the node does not answer ARP requests for ip, and does not send ARP requests
-// with ip as its address.
+// KeepForTCP lets the open TCP connections to the IPv4 address ip continue on this node after ip
+// has moved to another node. It adds ip to the loopback interface for lifetime, without a route in
+// the table local, so that this node neither answers nor sends ARP requests with ip.
 //
-// The routing rule applies only to packets from the network, which arrive on link. So programs on this node
-// connect to the new node.
+// It adds a routing rule that delivers TCP packets for ip locally if they arrive on link. Programs
+// on this node are not affected, and connect to the node that has ip now.
 //
-// Rules of nftables drop packets of TCP connections that are not on this node, because they may be on
-// another node. If this node has got the only copy of a packet (onlyCopy), the kernel resets the client.
-// The nftables table with these rules is added first and deleted last.
+// It adds rules of nftables that drop packets of unknown connections, which may be on another node.
+// If the TTL shows that a packet was forwarded to this node only, the kernel resets the client
+// instead. The nftables table with these rules is added first and deleted last.
 func (netlinkKernel) KeepForTCP(ctx context.Context, ip netip.Addr, link string, lifetime time.Duration) error {
 	lo, err := netlink.LinkByName("lo")
 	if err != nil {

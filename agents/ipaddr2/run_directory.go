@@ -72,8 +72,8 @@ func (d runDirectory) createAnnouncementFile(instance, kind string) (descriptor 
 	return descriptor, nil
 }
 
-// StopAnnouncements ends all bursts of the instance and cancels the second one, by deleting their
-// files.
+// StopAnnouncements ends the announcements of the instance's address that are being sent, and
+// cancels those that are scheduled, by deleting their files.
 func (d runDirectory) StopAnnouncements(instance string) error {
 	var errs []error
 	for _, kind := range []string{afterStart, refresh, secondBurst} {

@@ -8,8 +8,8 @@ import (
 	"strings"
 )
 
-// key returns a text that is the same for two reports of the same change. Changes of the CIB are
-// identified by its version, because their time is the time of arrival.
+// key returns a text that is the same for two reports of the same change. A change of the CIB has
+// only its time of arrival, so it is identified by its operation, or else by the CIB's version.
 func (e Event) key() string {
 	f := []any{
 		e.Kind, e.Source, e.Observer, e.Node, e.CIB, e.Ring, e.Op.Resource, e.Op.Action, e.Op.Key,

@@ -194,7 +194,7 @@ func ParsePatch(xml []byte) (Patch, bool, error) {
 	return parsePatch(root)
 }
 
-// parsePatch parses an event of the CIB manager, as ParsePatch does.
+// parsePatch parses an event of the CIB manager. It returns false for no patch or a failed update.
 func parsePatch(root *etree.Element) (Patch, bool, error) {
 	rc, err := intAttribute[int](root, "cib_rc")
 	if err != nil || rc != 0 || root.SelectAttrValue("subt", "") != "cib_diff_notify" {

@@ -86,5 +86,5 @@ func (p Position) String() string { return p.UUID + ":" + strconv.FormatInt(p.Se
 // IsKnown reports whether both the UUID and the seqno are known.
 func (p Position) IsKnown() bool { return p.UUID != zeroUUID && p.UUID != "" && p.Seqno >= 0 }
 
-// IsNone reports whether the data belong to no cluster.
+// IsNone reports whether the position has no cluster UUID, as on a new node or during an SST.
 func (p Position) IsNone() bool { return p.UUID == zeroUUID || p.UUID == "" }

@@ -15,9 +15,9 @@ const maxStartDelay = 200 * time.Millisecond
 // counts as a failure of the resource.
 const checkTime = 30 * time.Second
 
-// waitLimit returns how long a monitor may wait for events: its timeout without checkTime, or 0
-// if it must return at once. m has the variables of the monitor. sinceLast is the time since the
-// end of the previous monitor; 0 if another action has run since, or if it is unknown.
+// waitLimit returns how long a monitor may wait for events: its timeout without checkTime, or 0 if
+// it must return at once or has started late. m has the variables of the monitor. sinceLast is the
+// time since the end of the previous monitor; 0 if another action has run since, or if unknown.
 //
 // The first monitor after another action must not wait. It belongs to a transition, and Pacemaker
 // would react to other failures only after its end. sinceLast shows which monitor is a later one:

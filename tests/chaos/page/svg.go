@@ -71,7 +71,7 @@ func (d *drawing) group(x, y float64, class, content string) {
 	fmt.Fprintf(d, `<svg class="%s" x="%s" y="%s" overflow="visible">%s</svg>`, class, pct(x), number(y), content)
 }
 
-// drawStretched draws paths with coordinates from 0 to 1000, stretched to the width of the plot.
+// drawStretched draws paths with x coordinates from 0 to 1000, stretched to the width of the plot.
 func (d *drawing) drawStretched(y, height float64, paths string) {
 	fmt.Fprintf(d, `<svg y="%s" width="100%%" height="%s" viewBox="0 0 1000 %s" preserveAspectRatio="none">%s</svg>`,
 		number(y), number(height), number(height), paths)
