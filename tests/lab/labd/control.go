@@ -90,6 +90,7 @@ func controlHandler(d *daemon, redfish http.Handler, down func()) http.Handler {
 	mux.HandleFunc("POST "+DownPath, func(w http.ResponseWriter, req *http.Request) {
 		d.keepDisks = req.FormValue("keep") == "true"
 		w.WriteHeader(http.StatusNoContent)
+		_ = http.NewResponseController(w).Flush() // down closes the connection
 		down()
 	})
 	mux.HandleFunc("POST "+CablePath("{node}"), nodeHandler(d, func(n *node, req *http.Request) error {
