@@ -14,24 +14,25 @@ import (
 	"holdfast/tests/lab/labd"
 )
 
-// downTimeout is long, because the nodes may have hundreds of thousands of files to remove.
+// downTimeout is the time for the processes of a lab to end. Deleting the disks has no limit,
+// because it takes minutes for upgraded nodes on a busy machine.
 const downTimeout = 2 * time.Minute
 
 // Down cuts the power of all nodes, ends the lab daemon and removes everything that the lab created
 // on this machine, except the logs in the state directory and the node image.
 func (l *Lab) Down(ctx context.Context) error {
-	if err := l.endDaemon(ctx, labd.DownPath); err != nil {
+	if err := l.endDaemon(ctx); err != nil {
 		return err
 	}
 	return RemoveLeftovers(ctx, l.state)
 }
 
-// endDaemon ends the lab daemon with an HTTP request over its control socket. request is
-// [labd.DownPath], with or without a query. If the request fails, the daemon is killed.
-func (l *Lab) endDaemon(ctx context.Context, request string) error {
+// endDaemon ends the lab daemon with an HTTP request over its control socket. If the request
+// fails, the daemon is killed. The nodes' disks stay.
+func (l *Lab) endDaemon(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, downTimeout)
 	defer cancel()
-	if err := l.control.post(ctx, request); err != nil {
+	if err := l.control.post(ctx, labd.DownPath); err != nil {
 		fmt.Fprintf(l.progress, "the lab daemon does not answer (%v); killing it\n", err)
 		if err := syscall.Kill(l.pid, syscall.SIGKILL); err != nil && !errors.Is(err, syscall.ESRCH) {
 			return fmt.Errorf("kill the lab daemon: %w", err)
@@ -53,7 +54,7 @@ func (l *Lab) daemonRuns() bool {
 	return syscall.Flock(int(dir.Fd()), syscall.LOCK_SH|syscall.LOCK_NB) != nil
 }
 
-// RemoveLeftovers removes what a killed lab daemon and [Lab.Keep] leave behind: empty cgroups, the
+// RemoveLeftovers removes what an ended or killed lab daemon leaves behind: empty cgroups, the
 // disks of the nodes, and files in the state directory. The logs stay. It kills no processes, and
 // no lab may be running in state.
 func RemoveLeftovers(ctx context.Context, state string) error {

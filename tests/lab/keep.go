@@ -19,7 +19,7 @@ import (
 // same nodes. Any other lab that is started in this state directory deletes the disks, also if
 // only the image or the packages differ.
 func (l *Lab) Keep(ctx context.Context) error {
-	if err := l.endDaemon(ctx, labd.DownPath+"?keep=true"); err != nil {
+	if err := l.endDaemon(ctx); err != nil {
 		return err
 	}
 	if err := os.Rename(filepath.Join(l.state, daemonFile), filepath.Join(l.state, keptFile)); err != nil {

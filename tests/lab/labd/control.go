@@ -14,7 +14,7 @@ import (
 // [power.ResetPath].
 const (
 	StatusPath = "/lab"
-	DownPath   = "/lab/down" // POST; with the query keep=true, the nodes' disks stay
+	DownPath   = "/lab/down" // POST; the nodes' disks stay, and the client deletes or keeps them
 )
 
 // CablePath returns the path that plugs in or unplugs a node's cable: POST with the query in=true
@@ -87,8 +87,8 @@ func controlHandler(d *daemon, redfish http.Handler, down func()) http.Handler {
 		w.Header().Set("Content-Type", "application/json")
 		_ = json.NewEncoder(w).Encode(status) // it fails only if the client has closed the connection
 	})
-	mux.HandleFunc("POST "+DownPath, func(w http.ResponseWriter, req *http.Request) {
-		d.keepDisks = req.FormValue("keep") == "true"
+	mux.HandleFunc("POST "+DownPath, func(w http.ResponseWriter, _ *http.Request) {
+		d.keepDisks = true
 		w.WriteHeader(http.StatusNoContent)
 		_ = http.NewResponseController(w).Flush() // down closes the connection
 		down()

@@ -99,7 +99,7 @@ type daemon struct {
 	cgroup    cgroup
 	nodes     []*node
 	powerLog  *log.Logger
-	keepDisks bool // keep the nodes' disks after the end of the lab
+	keepDisks bool // a client has ended the lab, and decides about the nodes' disks
 }
 
 // newDaemon creates everything that a lab needs before its nodes boot: the mounts of this process,
