@@ -286,7 +286,7 @@ func (t *translator) patchEvents(o observation, c cibPatch) []incident.Event {
 		return markInitial(events, func(incident.Event) bool { return true })
 	case t.cib.noDC, t.cib.joining:
 		t.cib.joining = !t.cib.members[t.node]
-		return markInitial(events, t.isPastWhileJoining)
+		return markInitial(slices.DeleteFunc(events, t.isIncompleteOwnState), t.isPastWhileJoining)
 	}
 	return t.dropOutdatedLosses(events)
 }

@@ -97,14 +97,23 @@ func (t *translator) isPastWhileJoining(e incident.Event) bool {
 	return e.Kind != incident.NodeChanged || e.Node != t.node
 }
 
+// isIncompleteOwnState reports whether an event says that this node is no member, although the CIB
+// has no DC that could have lost it. A controller that has just started can write that it is online
+// before it writes the membership.
+func (t *translator) isIncompleteOwnState(e incident.Event) bool {
+	return t.cib.noDC && e.Node == t.node && isLoss(e)
+}
+
+// isLoss reports whether an event says that a node is no member. An empty state says nothing.
+func isLoss(e incident.Event) bool {
+	return e.Kind == incident.NodeChanged && !e.State.Member && e.State != (incident.NodeState{})
+}
+
 // dropOutdatedLosses removes the lost nodes from the events of a patchset if they are a majority
 // that includes this node. When two partitions merge, the DC of the smaller one can still write the
 // membership that it had before. But the nodes of the larger one have served clients all the time.
 // A loss that Corosync confirms stays.
 func (t *translator) dropOutdatedLosses(events []incident.Event) []incident.Event {
-	isLoss := func(e incident.Event) bool {
-		return e.Kind == incident.NodeChanged && !e.State.Member && e.State != (incident.NodeState{})
-	}
 	var lost []string
 	for _, e := range events {
 		if isLoss(e) {

@@ -100,3 +100,30 @@ func TestStatesOfAMinority(t *testing.T) {
 		}
 	}
 }
+
+// TestOwnStateWithoutDC: a controller that has just started can write that it is online before it
+// writes that its node is a member. The node has not left Corosync, and its server still runs.
+func TestOwnStateWithoutDC(t *testing.T) {
+	for _, c := range []struct {
+		name  string
+		dc    string
+		state cib.NodeState
+		want  int // new events on db1
+	}{
+		{"the membership is not written yet", "", cib.NodeState{Online: true}, 0},
+		{"the membership is written", "", cib.NodeState{Member: true, Online: true}, 1},
+		{"the controller is offline", "", cib.NodeState{Member: true}, 1},
+		{"a DC has lost this node", "db2", cib.NodeState{Expected: "member"}, 1},
+	} {
+		translator := newTranslator("db1", fakeMachine{})
+		at := observation{source: sourceCIB, received: time.Now()}
+		translator.snapshotEvents(at, cibSnapshot{facts: []cib.Fact{
+			cib.Cluster{DC: c.dc}, cib.Node{ID: "1", Name: "db1"}, cib.Node{ID: "2", Name: "db2"},
+		}})
+		c.state.ID, c.state.Name = "1", "db1"
+		events := translator.patchEvents(at, cibPatch{changes: []cib.Change{{After: c.state}}})
+		if len(events) != c.want || c.want > 0 && events[0].Initial {
+			t.Errorf("%s: got the events %v, want %d new ones", c.name, events, c.want)
+		}
+	}
+}
