@@ -58,6 +58,8 @@ func (p Printer) printRecord(x incident.Record) {
 		}
 	}
 	switch {
+	case x.From == "" && x.To != "" && x.Interruption() > 0: // the cluster started
+		fact("Interruption", "%s; the floating IP is on %s", formatDuration(x.Interruption()), x.To)
 	case x.Outcome == incident.Waited && x.From == x.To:
 		fact("Interruption", "%s, only for writes; the floating IP stayed on %s", formatDuration(x.Interruption()), x.To)
 	case x.Outcome == incident.Waited:

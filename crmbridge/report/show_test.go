@@ -3,6 +3,7 @@ package report
 import (
 	"bytes"
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -32,6 +33,19 @@ func TestHistoryAndShow(t *testing.T) {
 		p.PrintRecords(found)
 	}
 	golden.Compare(t, "testdata/history.txt", text.String())
+}
+
+// TestShowClusterStart: before a cluster starts, no node has the floating IP.
+func TestShowClusterStart(t *testing.T) {
+	begin, end := incident.Point{At: noon}, incident.Point{At: noon.Add(time.Second)}
+	var text bytes.Buffer
+	Printer{Out: &text, Now: noon}.printRecord(incident.Record{
+		Begin: begin, End: end, Outcome: incident.Restored, To: "db2",
+		Interruptions: []incident.Interruption{{From: begin, To: end}},
+	})
+	if want := "1.000 s; the floating IP is on db2\n"; !strings.Contains(text.String(), want) {
+		t.Errorf("want %q in:\n%s", want, &text)
+	}
 }
 
 func TestClockText(t *testing.T) {
