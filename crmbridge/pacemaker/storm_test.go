@@ -10,32 +10,55 @@ import (
 	"time"
 
 	"github.com/beevik/etree"
+
+	"holdfast/crmbridge/qb"
 )
 
 // TestStormOfDiffs writes 20,000 pending probes of the resources of tests/cluster to the CIB, so
 // that the CIB managers send as many patches. Pacemaker's controller ignores pending probes. After
 // each result it would run the scheduler, which takes longer than a change, and the CIB manager
-// would disconnect the controller.
+// would disconnect the controller. pacemakerd restarts an overloaded CIB manager, so the test
+// connects again after an error.
 func TestStormOfDiffs(t *testing.T) {
 	const diffs = 20_000
-	c := client{conn: dial(t, "cib_rw")}
-	begin, rejected := time.Now(), 0
+	c := client{conn: dialWhenRunning(t, ServiceCIBWrite)}
+	begin, failed := time.Now(), 0
 	for i := range diffs {
 		if i%1000 == 0 {
 			t.Logf("%d after %v", i, time.Since(begin).Round(time.Second))
 		}
 		answer, err := writePendingProbe(t.Context(), &c, i)
 		if err != nil {
-			t.Fatalf("change %d: %v", i, err)
+			t.Logf("change %d: %v", i, err)
+			c = client{conn: dialWhenRunning(t, ServiceCIBWrite)}
 		}
-		if answer.SelectAttrValue("cib_rc", "0") != "0" {
-			rejected++
+		if err != nil || answer.SelectAttrValue("cib_rc", "0") != "0" {
+			failed++
+		}
+		if failed > diffs/100 {
+			t.Fatalf("more than 1 %% of the changes failed, the last one was change %d", i)
 		}
 	}
 	took := time.Since(begin)
-	t.Logf("%d changes in %v, %.0f a second; %d were rejected", diffs, took.Round(time.Second), diffs/took.Seconds(), rejected)
-	if rejected > diffs/100 {
-		t.Error("more than 1 % of the changes were rejected")
+	t.Logf("%d changes in %v, %.0f a second; %d failed", diffs, took.Round(time.Second), diffs/took.Seconds(), failed)
+}
+
+// dialWhenRunning connects to a service as soon as its daemon accepts connections.
+func dialWhenRunning(t *testing.T, service string) *qb.Conn {
+	t.Helper()
+	d, err := NewDialer()
+	if err != nil {
+		t.Fatal(err)
+	}
+	for ctx := deadline(t, timeout); ; time.Sleep(100 * time.Millisecond) {
+		c, err := d.Dial(ctx, service)
+		if err == nil {
+			t.Cleanup(func() { c.Close() })
+			return c
+		}
+		if ctx.Err() != nil {
+			t.Fatal(err)
+		}
 	}
 }
 
