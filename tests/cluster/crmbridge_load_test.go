@@ -87,13 +87,14 @@ func TestCrmbridgeUnderLoad(t *testing.T) {
 // checkRecordTimes waits until each node has a record of the killed server on victim, and compares
 // the interruptions with the times that systemd and the kernels reported, which the load does not
 // delay. The merged record must be correct. The record of a single node must be correct or report
-// gaps. It returns the error of the merged record.
+// gaps: if pacemakerd restarts the CIB manager of a node, this node can miss the failed monitor. It
+// returns the error of the merged record.
 func (f *fixture) checkRecordTimes(t *testing.T, victim string, killed time.Time) time.Duration {
 	t.Helper()
 	isFailover := func(r record) bool {
 		return r.End.At.After(killed) && r.Interruption > 0 && r.hasCause(victim, "database-died", "database-failed", "database-hung")
 	}
-	records, err := f.waitRecordsOnAllNodes(t, isFailover)
+	records, err := f.waitRecordsOnAllNodes(t, func(r record) bool { return r.interruptionAfter(killed) > 0 })
 	history := f.saveHistory(t, loadJournalsDir)
 	if err != nil {
 		t.Fatal(err)
@@ -120,7 +121,9 @@ func (f *fixture) checkRecordTimes(t *testing.T, victim string, killed time.Time
 		t.Errorf("the merged record is wrong: %+v; the server died at %v, and the floating IP moved at %v", r, died, moved)
 	}
 	for _, node := range lab.NodeNames() {
-		if r := records[node]; differenceOf("record of "+node, r) > maxErrorUnderLoad && len(r.Gaps) == 0 {
+		r := records[node]
+		isCorrect := differenceOf("record of "+node, r) <= maxErrorUnderLoad && isFailover(r)
+		if !isCorrect && len(r.Gaps) == 0 {
 			t.Errorf("the record of %s is wrong and reports no gap: %+v; the server died at %v, and the floating IP moved at %v", node, r, died, moved)
 		}
 	}
@@ -138,10 +141,10 @@ func (r record) interruptionAfter(at time.Time) time.Duration {
 	return 0
 }
 
-// waitRecordsOnAllNodes waits until each node has a record for which isFailover returns true. It
+// waitRecordsOnAllNodes waits until each node has a record for which want returns true. It
 // returns the last revision of the first such record, by node. After the timeout, it returns an
 // error.
-func (f *fixture) waitRecordsOnAllNodes(t *testing.T, isFailover func(record) bool) (map[string]record, error) {
+func (f *fixture) waitRecordsOnAllNodes(t *testing.T, want func(record) bool) (map[string]record, error) {
 	t.Helper()
 	found := map[string]record{}
 	err := lab.WaitFor(t.Context(), defaultTimeout, "a record on each node", func(ctx context.Context) (string, bool) {
@@ -151,7 +154,7 @@ func (f *fixture) waitRecordsOnAllNodes(t *testing.T, isFailover func(record) bo
 				return err.Error(), false
 			}
 			for _, r := range parseRecords(out) {
-				if isFailover(r) && (found[node].ID == "" || found[node].ID == r.ID) {
+				if want(r) && (found[node].ID == "" || found[node].ID == r.ID) {
 					found[node] = r
 				}
 			}
