@@ -75,10 +75,6 @@ func (c cluster) nodes(ctx context.Context) ([]catalog.Node, error) {
 	return onlineNodes(status), nil
 }
 
-// readerPrefix is the beginning of the names of floating IPs for reading, in clusters made by
-// holdfast-cluster. Every healthy node has one.
-const readerPrefix = "reader-"
-
 // onlineNodes returns the nodes that are online, and whether each is in standby, and has a promoted
 // server and a floating IP for writing. It identifies these resources by their agents, because an administrator
 // may have chosen other names.
@@ -88,11 +84,10 @@ func onlineNodes(status *crm.Status) []catalog.Node {
 		if !n.Online {
 			continue
 		}
-		node := catalog.Node{Name: n.Name, Standby: n.Standby}
+		node := catalog.Node{Name: n.Name, Standby: n.Standby, HasAddress: status.HasFloatingIPForWriting(n.Name)}
 		for _, i := range status.Instances {
 			if i.Node == n.Name {
 				node.Promoted = node.Promoted || strings.HasSuffix(i.Agent, ":galera") && i.Promoted
-				node.HasAddress = node.HasAddress || strings.HasSuffix(i.Agent, ":IPaddr2") && !strings.HasPrefix(i.Resource, readerPrefix)
 			}
 		}
 		nodes = append(nodes, node)

@@ -53,6 +53,7 @@ func (f *fakeServer) CachedConfig() (mariadb.Config, bool) {
 	return mariadb.Config{
 		Datadir: "/var/lib/mysql", RedoLogDir: f.n.redoLogDir, OtherData: f.n.otherData, BinaryLog: "/var/lib/mysql-binlog/holdfast",
 		Socket: f.n.cachedSocket, PIDFile: "/run/mysqld/mysqld.pid", BindAddress: "*", User: "mysql", Group: "mysql",
+		SSTDonor: f.n.configuredDonor,
 	}, f.n.cachedSocket != ""
 }
 
@@ -115,7 +116,7 @@ func (f *fakeServer) Release(context.Context) (func() error, error) {
 // startError or joinDestroysData.
 func (f *fakeServer) Start(ctx context.Context, _ mariadb.Options, start mariadb.StartOptions, onStatus func(context.Context, string) error) error {
 	f.sim.countCall()
-	f.n.startOptions = start
+	f.n.startOptions, f.n.donors = start, start.Donors
 	f.sim.countCall() // the agent may be killed between writing the options and starting the unit
 	defer func() { f.n.startOptions = mariadb.StartOptions{} }()
 	if f.n.startError != "" {

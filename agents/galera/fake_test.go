@@ -82,6 +82,8 @@ type fakeNode struct {
 	upgrade          bool // dpkg is installing the server's package
 	hasDropIn        bool // the agent's drop-in is installed
 	startOptions     mariadb.StartOptions
+	donors           []string      // the preferred donors of the last start
+	configuredDonor  string        // wsrep_sst_donor in the configuration
 	startError       string        // the server does not start, and logs this error
 	result           string        // the unit's Result, as "success" or "signal"
 	grace            time.Duration // the grace period of the last stop

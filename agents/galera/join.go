@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"holdfast/agents/galera/mariadb"
@@ -79,7 +80,7 @@ func (c *call) startAndJoin(ctx context.Context, peer string, own report, failed
 		return 0, err
 	}
 	w := &startWatch{call: c, receivesData: true, joinTimeout: startJoinTimeout, stopsForFailures: true, failedPeers: failedPeers}
-	err = c.startServer(ctx, mariadb.StartOptions{Position: own.StartPosition}, w)
+	err = c.startServer(ctx, mariadb.StartOptions{Position: own.StartPosition, Donors: c.preferredDonors(ctx)}, w)
 	switch {
 	case err == nil:
 		c.log.Info("Galera started")
@@ -98,6 +99,26 @@ func (c *call) startAndJoin(ctx context.Context, peer string, own report, failed
 		c.log.Warn("this node cannot join or bootstrap a cluster now; the next monitor tries again", "error", err)
 	}
 	return ocf.Success, nil
+}
+
+// preferredDonors returns the peers that can send a state transfer without delaying the writes of
+// clients. It returns none if the administrator has set wsrep_sst_donor, or if the status of the
+// cluster cannot be read.
+//
+// A donor commits nothing until the joiner has accepted its connection (process_state_req in
+// galera/src/replicator_str.cpp), and with rsync until the SST has ended. The other servers do not
+// wait for it. Only start uses this list: if the preferred donor cannot send its data, promote
+// tries again and lets Galera choose.
+func (c *call) preferredDonors(ctx context.Context) []string {
+	if config, _ := c.server.CachedConfig(); config.SSTDonor != "" {
+		return nil
+	}
+	s, err := c.status(ctx)
+	if err != nil {
+		c.log.Warn("could not read the state of the other nodes from Pacemaker; the donor may be the node with the floating IP", "error", err)
+		return nil
+	}
+	return slices.DeleteFunc(c.fitPeers(s), s.HasFloatingIPForWriting)
 }
 
 // makePromotable sets the promotion score of this node, whose server is synced or a donor. Pacemaker

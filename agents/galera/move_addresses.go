@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -54,7 +53,7 @@ func (c *call) awaitMove(ctx context.Context) error {
 	c.loadState() // a monitor may have changed it meanwhile
 	// Also without a floating IP on this node: none may move here now.
 	c.publishHealth(ctx, health{text: healthStopping, unfit: true})
-	for addresses := floatingIPs(s, c.node); c.hasFitPeer(s) && !areElsewhere(s, addresses, c.node); {
+	for addresses := floatingIPs(s, c.node); len(c.fitPeers(s)) > 0 && !areElsewhere(s, addresses, c.node); {
 		if err := c.clock.Sleep(ctx, moveAddressesPoll); err != nil {
 			return fmt.Errorf("wait for %s: %w", strings.Join(addresses, ", "), err)
 		}
@@ -75,11 +74,15 @@ func (c *call) isBeingStopped(ctx context.Context) bool {
 	return err == nil && unit.Active == "deactivating"
 }
 
-// hasFitPeer reports whether another node has a promoted server that can serve clients.
-func (c *call) hasFitPeer(s *crm.Status) bool {
-	return slices.ContainsFunc(s.Active(c.resource), func(i crm.Instance) bool {
-		return i.Node != c.node && c.isPromotedMember(s, i.Node) && s.Attribute(i.Node, c.attributeName(attrUnfit)) == ""
-	})
+// fitPeers returns the other nodes with a promoted server that can serve clients.
+func (c *call) fitPeers(s *crm.Status) []string {
+	var peers []string
+	for _, i := range s.Active(c.resource) {
+		if i.Node != c.node && c.isPromotedMember(s, i.Node) && s.Attribute(i.Node, c.attributeName(attrUnfit)) == "" {
+			peers = append(peers, i.Node)
+		}
+	}
+	return peers
 }
 
 // floatingIPs returns the resources of the floating IPs on a node that Pacemaker can move.

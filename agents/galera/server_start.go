@@ -166,7 +166,7 @@ func (c *call) startServer(ctx context.Context, start mariadb.StartOptions, w *s
 	if err := c.files.HideGvwstate(ctx); err != nil {
 		return fmt.Errorf("rename gvwstate.dat: %w", err)
 	}
-	c.log.Info("starting mariadb.service", "new_cluster", start.NewCluster, "start_position", start.Position)
+	c.log.Info("starting mariadb.service", "new_cluster", start.NewCluster, "start_position", start.Position, "preferred_donors", start.Donors)
 	err := c.server.Start(ctx, c.serverOptions(), start, w.check)
 	switch {
 	case err == nil:

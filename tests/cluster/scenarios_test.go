@@ -27,6 +27,7 @@ func testScenarios(t *testing.T, f *fixture) {
 		{"forced stop of a server", testForcedStop},
 		{"shutdown of a server with mariadb-admin", testManualShutdown},
 		{"shutdown of an unmanaged server", testUnmanagedServer},
+		{"clients write while the donor waits for the joiner", testWaitingDonor},
 		{"a joiner is killed during its SST", testKilledJoiner},
 		{"an SST takes longer than the promotion may", testLongStateTransfer},
 		{"accounts are created while a node joins with SST", testAccountsDuringSST},
@@ -158,6 +159,26 @@ func testUnmanagedServer(t *testing.T, f *fixture) {
 	f.waitStatus(t, "db1", "the monitor to find db2 promoted", func(s clusterStatus) bool { return slices.Contains(s.Promoted(), "db2") })
 	f.run(t, "db1", "pcs", "resource", "manage", "galera")
 	f.waitHealthy(t, "db1")
+	f.checkNoFailedActions(t)
+}
+
+// testWaitingDonor drops the packets with which a donor connects to a joiner for an IST. The donor
+// commits nothing meanwhile, so it must not be the node with the floating IP.
+func testWaitingDonor(t *testing.T, f *fixture) {
+	holder := f.waitHealthy(t, "db1").Running("vip")[0]
+	joiner := otherNode(holder)
+	f.putInStandby(t, joiner)
+	f.changeNode(t, joiner, `nft add table inet ist
+		nft add chain inet ist input "{ type filter hook input priority 0; }"
+		nft add rule inet ist input tcp dport 4568 drop`, "nft delete table inet ist")
+	f.run(t, holder, "pcs", "node", "unstandby", joiner)
+	if donor := f.waitDonor(t, joiner); donor == holder {
+		t.Fatalf("the donor is %s, which has the floating IP", donor)
+	}
+	f.runSQL(t, holder, "CREATE TABLE app.waiting (id INT PRIMARY KEY); INSERT INTO app.waiting VALUES (1); DROP TABLE app.waiting")
+	f.undoChanges(t, joiner)
+	f.waitHealthy(t, holder)
+	f.waitSynced(t)
 	f.checkNoFailedActions(t)
 }
 

@@ -24,6 +24,7 @@ type Config struct {
 	ClusterName     string
 	ProviderOptions string
 	SSTMethod       string
+	SSTDonor        string // wsrep_sst_donor; "": Galera chooses
 	StatusFile      string // wsrep_status_file; "": none
 
 	WsrepOff       bool // wsrep_on=OFF
@@ -39,8 +40,8 @@ type Config struct {
 func configVariables() []string {
 	return []string{
 		"datadir", "socket", "pid-file", "log-error", "bind-address", "skip-networking", "wsrep-on", "wsrep-node-name",
-		"wsrep-cluster-name", "wsrep-provider-options", "wsrep-sst-method", "wsrep-status-file", "innodb-log-group-home-dir",
-		"innodb-data-home-dir", "innodb-undo-directory", "aria-log-dir-path", "log-bin",
+		"wsrep-cluster-name", "wsrep-provider-options", "wsrep-sst-method", "wsrep-sst-donor", "wsrep-status-file",
+		"innodb-log-group-home-dir", "innodb-data-home-dir", "innodb-undo-directory", "aria-log-dir-path", "log-bin",
 	}
 }
 
@@ -66,7 +67,8 @@ func parseConfig(table string) (Config, error) {
 	c := Config{
 		Datadir: filepath.Clean(values["datadir"]), BindAddress: values["bind-address"],
 		NodeName: values["wsrep-node-name"], ClusterName: values["wsrep-cluster-name"],
-		ProviderOptions: values["wsrep-provider-options"], SSTMethod: values["wsrep-sst-method"], StatusFile: values["wsrep-status-file"],
+		ProviderOptions: values["wsrep-provider-options"], StatusFile: values["wsrep-status-file"],
+		SSTMethod: values["wsrep-sst-method"], SSTDonor: values["wsrep-sst-donor"],
 		WsrepOff: values["wsrep-on"] == "FALSE", SkipNetworking: values["skip-networking"] == "TRUE",
 		User: values[keyUser], Group: values[keyGroup],
 	}

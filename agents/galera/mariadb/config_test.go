@@ -32,6 +32,7 @@ wsrep-cluster-name                                           my_wsrep_cluster
 wsrep-node-name                                              db1
 wsrep-on                                                     TRUE
 wsrep-provider-options                                       gcache.size=32M; pc.weight=1
+wsrep-sst-donor                                              db3,
 wsrep-sst-method                                             rsync
 wsrep-status-file                                            
 `
@@ -46,7 +47,7 @@ func TestParseConfig(t *testing.T) {
 		Datadir: "/srv/mysql", RedoLogDir: "/srv/mysql", BinaryLog: "/srv/binlog/holdfast",
 		Socket: "/run/mysqld/mysqld.sock", PIDFile: "/run/mysqld/mysqld.pid", LogError: "/srv/mysql/db1.err",
 		NodeName: "db1", ClusterName: "my_wsrep_cluster", ProviderOptions: "gcache.size=32M; pc.weight=1",
-		SSTMethod: "rsync", User: "mysql", Group: "mysql",
+		SSTMethod: "rsync", SSTDonor: "db3,", User: "mysql", Group: "mysql",
 	}
 	if err != nil || !reflect.DeepEqual(got, want) {
 		t.Errorf("%+v, %v; want %+v", got, err, want)

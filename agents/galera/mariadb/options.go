@@ -24,4 +24,6 @@ type Options struct {
 type StartOptions struct {
 	NewCluster bool   // bootstrap the cluster
 	Position   string // for --wsrep-start-position; "": grastate.dat has it
+	// Donors are the servers that Galera should prefer for the state transfer, by their wsrep_node_name.
+	Donors []string
 }

@@ -117,6 +117,10 @@ func startOptions(o Options, start StartOptions) (string, error) {
 	if start.Position != "" {
 		options = append(options, "--wsrep-start-position="+start.Position)
 	}
+	if len(start.Donors) > 0 {
+		// With the comma at the end, Galera chooses another donor if none of these is available.
+		options = append(options, "--wsrep-sst-donor="+strings.Join(start.Donors, ",")+",")
+	}
 	if start.NewCluster {
 		options = append(options, "--wsrep-new-cluster")
 	}

@@ -66,6 +66,7 @@ func TestStartOptions(t *testing.T) {
 	}{
 		"join":      {StartOptions{}, `--max-connections=7"`},
 		"position":  {StartOptions{Position: historyA + ":7,0-1-5"}, "--wsrep-start-position=" + historyA + `:7,0-1-5"`},
+		"donors":    {StartOptions{Donors: []string{"db2", "db3"}}, `--wsrep-sst-donor=db2,db3,"`},
 		"bootstrap": {StartOptions{NewCluster: true}, `--wsrep-new-cluster"`},
 	} {
 		got, err := startOptions(l, c.start)

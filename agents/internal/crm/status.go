@@ -67,6 +67,18 @@ func (s *Status) Active(resource string) []Instance {
 	return active
 }
 
+// readerPrefix is the beginning of the names of floating IPs for reading, in clusters made by
+// holdfast-cluster. Every healthy node has one.
+const readerPrefix = "reader-"
+
+// HasFloatingIPForWriting reports whether a node has a floating IP that is not only for reading. It
+// identifies the resource by its agent, because an administrator may have chosen any name.
+func (s *Status) HasFloatingIPForWriting(node string) bool {
+	return slices.ContainsFunc(s.Instances, func(i Instance) bool {
+		return i.Node == node && strings.HasSuffix(i.Agent, ":IPaddr2") && !strings.HasPrefix(i.Resource, readerPrefix)
+	})
+}
+
 // Status reads the status of the cluster with crm_mon.
 func (c *Cluster) Status(ctx context.Context) (*Status, error) {
 	out, err := c.run(ctx, "crm_mon", "--one-shot", "--output-as=xml",
