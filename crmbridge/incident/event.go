@@ -242,6 +242,11 @@ type NodeState struct {
 	Expected string `json:"expected,omitempty"`
 }
 
+// IsLoss reports whether the event says that a node is no member. An empty state says nothing.
+func (e Event) IsLoss() bool {
+	return e.Kind == NodeChanged && !e.State.Member && e.State != (NodeState{})
+}
+
 // isOnline reports whether the node is a member, and its controller is online.
 func (s NodeState) isOnline() bool { return s.Member && s.Online }
 

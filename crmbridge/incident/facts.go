@@ -106,7 +106,7 @@ func (c *cluster) factsOf(e Event) []Fact {
 			f.Subject, f.Yes = SubjectServer, true
 		}
 	case NodeChanged:
-		if !e.State.Member && e.State != (NodeState{}) {
+		if e.IsLoss() {
 			f.Subject, f.Abrupt = SubjectServer, true
 			address := f
 			address.Subject = SubjectAddress

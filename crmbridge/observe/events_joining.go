@@ -101,12 +101,7 @@ func (t *translator) isPastWhileJoining(e incident.Event) bool {
 // has no DC that could have lost it. A controller that has just started can write that it is online
 // before it writes the membership.
 func (t *translator) isIncompleteOwnState(e incident.Event) bool {
-	return t.cib.noDC && e.Node == t.node && isLoss(e)
-}
-
-// isLoss reports whether an event says that a node is no member. An empty state says nothing.
-func isLoss(e incident.Event) bool {
-	return e.Kind == incident.NodeChanged && !e.State.Member && e.State != (incident.NodeState{})
+	return t.cib.noDC && e.Node == t.node && e.IsLoss()
 }
 
 // dropOutdatedLosses removes the lost nodes from the events of a patchset if they are a majority
@@ -116,7 +111,7 @@ func isLoss(e incident.Event) bool {
 func (t *translator) dropOutdatedLosses(events []incident.Event) []incident.Event {
 	var lost []string
 	for _, e := range events {
-		if isLoss(e) {
+		if e.IsLoss() {
 			lost = append(lost, e.Node)
 		}
 	}
@@ -125,7 +120,7 @@ func (t *translator) dropOutdatedLosses(events []incident.Event) []incident.Even
 	}
 	return slices.DeleteFunc(events, func(e incident.Event) bool {
 		isNode := func(id uint32) bool { return t.corosync.names[id] == e.Node }
-		return isLoss(e) && slices.ContainsFunc(t.corosync.members, isNode)
+		return e.IsLoss() && slices.ContainsFunc(t.corosync.members, isNode)
 	})
 }
 
