@@ -57,21 +57,8 @@ func (p Printer) printRecord(x incident.Record) {
 			fact(m.name, "%s  %s: %s", p.inZone(m.At).Format(clockTime), m.Basis, m.How)
 		}
 	}
-	switch {
-	case x.From == "" && x.To != "" && x.Interruption() > 0: // the cluster started
-		fact("Interruption", "%s; the floating IP is on %s", formatDuration(x.Interruption()), x.To)
-	case x.Outcome == incident.Waited && x.From == x.To:
-		fact("Interruption", "%s, only for writes; the floating IP stayed on %s", formatDuration(x.Interruption()), x.To)
-	case x.Outcome == incident.Waited:
-		fact("Interruption", "%s, only for writes; the floating IP moved from %s to %s", formatDuration(x.Interruption()), x.From, x.To)
-	case x.To == "" && len(x.Interruptions) > 0:
-		fact("Interruption", "no end recorded; the floating IP was on %s", x.From)
-	case x.Interruption() > 0 && x.From == x.To:
-		fact("Interruption", "%s; the floating IP is on %s again", formatDuration(x.Interruption()), x.To)
-	case x.Interruption() > 0:
-		fact("Interruption", "%s; the floating IP moved from %s to %s", formatDuration(x.Interruption()), x.From, x.To)
-	case x.Outcome == incident.Unaffected && x.From != x.To && x.To != "" && x.From != "":
-		fact("Interruption", "none; the floating IP moved from %s to %s", x.From, x.To)
+	if length := totalInterruptionText(x); length != "" {
+		fact("Interruption", "%s; the floating IP %s", length, floatingIPText(x))
 	}
 	if len(x.Interruptions) > 1 {
 		for _, i := range x.Interruptions {
@@ -92,6 +79,37 @@ func (p Printer) printRecord(x incident.Record) {
 	}
 	printWaterfall(p.Out, x)
 	p.printLists(x)
+}
+
+// totalInterruptionText states how long the service was interrupted. It returns "" if it was not,
+// unless the floating IP moved.
+func totalInterruptionText(x incident.Record) string {
+	switch {
+	case x.Outcome == incident.Waited:
+		return formatDuration(x.Interruption()) + ", only for writes"
+	case x.To == "" && len(x.Interruptions) > 0:
+		return "no end recorded"
+	case x.Interruption() > 0:
+		return formatDuration(x.Interruption())
+	case x.Outcome == incident.Unaffected && x.From != x.To && x.To != "" && x.From != "":
+		return "none"
+	}
+	return ""
+}
+
+// floatingIPText continues the words "the floating IP" with its nodes before and after the incident.
+func floatingIPText(x incident.Record) string {
+	switch {
+	case x.To == "":
+		return "was on " + x.From
+	case x.From == "": // the cluster started
+		return "is on " + x.To
+	case x.From != x.To:
+		return "moved from " + x.From + " to " + x.To
+	case x.Outcome == incident.Waited:
+		return "stayed on " + x.To
+	}
+	return "is on " + x.To + " again"
 }
 
 // interruptionText formats the length of an interruption; "no end recorded" if its end is unknown.
