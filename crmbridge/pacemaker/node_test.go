@@ -33,11 +33,17 @@ func deadline(t *testing.T, d time.Duration) context.Context {
 // dial connects to a service of Pacemaker on this node.
 func dial(t *testing.T, service string) *qb.Conn {
 	t.Helper()
+	return dialWith(t, nodeDialer(t), service)
+}
+
+// nodeDialer returns the dialer for the services of Pacemaker on this node.
+func nodeDialer(t *testing.T) *qb.Dialer {
+	t.Helper()
 	d, err := NewDialer()
 	if err != nil {
 		t.Fatalf("%v; this test runs on a node of a lab: make cluster-test", err)
 	}
-	return dialWith(t, d, service)
+	return d
 }
 
 func dialWith(t *testing.T, d *qb.Dialer, service string) *qb.Conn {

@@ -46,10 +46,7 @@ func TestStormOfDiffs(t *testing.T) {
 // dialWhenRunning connects to a service as soon as its daemon accepts connections.
 func dialWhenRunning(t *testing.T, service string) *qb.Conn {
 	t.Helper()
-	d, err := NewDialer()
-	if err != nil {
-		t.Fatal(err)
-	}
+	d := nodeDialer(t)
 	for ctx := deadline(t, timeout); ; time.Sleep(100 * time.Millisecond) {
 		c, err := d.Dial(ctx, service)
 		if err == nil {
