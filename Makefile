@@ -64,7 +64,7 @@ test: ## run all tests (see also test-all); SUITE=trixie for nodes with Debian 1
 	$(MAKE) --no-print-directory check deb conformance-deb cluster-test
 
 .PHONY: check
-check: ## check format, linters, scripts and manual pages, and run the unit tests with the race detector
+check: ## check format, linters, scripts and manual pages, and run the unit tests
 	@packaging/preflight test
 	tests/check
 
