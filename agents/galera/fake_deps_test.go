@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"strings"
 	"time"
 
@@ -164,12 +165,21 @@ func (f *fakeCluster) Stopped(context.Context, string) ([]string, error) {
 func (f *fakeCluster) Attributes(context.Context) (transient, permanent crm.Attributes, err error) {
 	f.s.countCall()
 	f.s.cibReads++
-	return f.status().Attributes, f.s.permanent, nil
+	return f.status().Attributes, f.copyPermanent(), nil
 }
 
 func (f *fakeCluster) Permanent(context.Context) (crm.Attributes, error) {
 	f.s.countCall()
-	return f.s.permanent, nil
+	return f.copyPermanent(), nil
+}
+
+// copyPermanent returns the present permanent attributes. Later changes of the CIB do not change the result.
+func (f *fakeCluster) copyPermanent() crm.Attributes {
+	attributes := crm.Attributes{}
+	for node, values := range f.s.permanent {
+		attributes[node] = maps.Clone(values)
+	}
+	return attributes
 }
 
 // SetPermanent changes permanent attributes. It returns an error if noRecords is set, or for an unknown node.

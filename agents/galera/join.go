@@ -80,7 +80,7 @@ func (c *call) startAndJoin(ctx context.Context, peer string, own report, failed
 		return 0, err
 	}
 	w := &startWatch{call: c, receivesData: true, joinTimeout: startJoinTimeout, stopsForFailures: true, failedPeers: failedPeers}
-	err = c.startServer(ctx, mariadb.StartOptions{Position: own.StartPosition, Donors: c.preferredDonors(ctx)}, w)
+	err = c.startServer(ctx, mariadb.StartOptions{Position: own.StartPosition, Donors: c.preferredDonors(ctx, permanent)}, w)
 	switch {
 	case err == nil:
 		c.log.Info("Galera started")
@@ -102,15 +102,15 @@ func (c *call) startAndJoin(ctx context.Context, peer string, own report, failed
 }
 
 // preferredDonors returns the peers that can send a state transfer without delaying the writes of
-// clients. It returns none if the administrator has set wsrep_sst_donor, or if the status of the
-// cluster cannot be read.
+// clients. A donor commits nothing until the joiner has accepted its connection (process_state_req
+// in galera/src/replicator_str.cpp), and with rsync until the SST has ended. The other servers do
+// not wait for it.
 //
-// A donor commits nothing until the joiner has accepted its connection (process_state_req in
-// galera/src/replicator_str.cpp), and with rsync until the SST has ended. The other servers do not
-// wait for it. Only start uses this list: if the preferred donor cannot send its data, promote
-// tries again and lets Galera choose.
-func (c *call) preferredDonors(ctx context.Context) []string {
-	if config, _ := c.server.CachedConfig(); config.SSTDonor != "" {
+// It returns none if the administrator has set wsrep_sst_donor. It also returns none if the last join
+// of this node did not finish, because the preferred donor may be unable to send its data. permanent
+// are the permanent attributes from before recordJoin.
+func (c *call) preferredDonors(ctx context.Context, permanent crm.Attributes) []string {
+	if config, _ := c.server.CachedConfig(); config.SSTDonor != "" || c.historyOf(permanent, c.node).Joining {
 		return nil
 	}
 	s, err := c.status(ctx)
@@ -246,7 +246,8 @@ func (c *call) joinCluster(ctx context.Context, permanent crm.Attributes, peer s
 		return 0, err
 	}
 	w := &startWatch{call: c, receivesData: true, joinTimeout: promoteJoinTimeout}
-	return c.finishPromotion(ctx, w, c.startServer(ctx, mariadb.StartOptions{Position: own.StartPosition}, w))
+	start := mariadb.StartOptions{Position: own.StartPosition, Donors: c.preferredDonors(ctx, permanent)}
+	return c.finishPromotion(ctx, w, c.startServer(ctx, start, w))
 }
 
 // abandonJoin stops a server whose cluster has no other member any more, and publishes the position

@@ -3,6 +3,7 @@ package main
 import (
 	"slices"
 	"testing"
+	"time"
 
 	"holdfast/ocf"
 )
@@ -36,15 +37,33 @@ func TestPreferredDonors(t *testing.T) {
 
 // The preferred donor may be unable to send its data, for example because it has a newer version.
 func TestGaleraChoosesDonorAfterFailedJoin(t *testing.T) {
-	s, n := twoOfThree(t)
-	s.floatingIP, n.startError = "db1", "WSREP: SST failed"
-	if code, reason := s.runAction("db3", "start"); code != ocf.Success || len(n.donors) == 0 {
-		t.Fatalf("start: %v %s, preferred donors %q", code, reason, n.donors)
-	}
-	n.role, n.startError = "Unpromoted", ""
-	s.runPacemaker()
-	s.checkAllPromoted()
-	if len(n.donors) > 0 {
-		t.Errorf("the second attempt prefers the donors %q", n.donors)
+	for name, test := range map[string]struct {
+		startError string
+		transfer   time.Duration
+	}{
+		"during the start": {startError: "WSREP: SST failed"},
+		"after the start":  {transfer: time.Hour},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s, n := twoOfThree(t)
+			s.floatingIP, n.startError, n.joinDuration = "db1", test.startError, test.transfer
+			if code, reason := s.runAction("db3", "start"); code != ocf.Success || len(n.donors) == 0 {
+				t.Fatalf("start: %v %s, preferred donors %q", code, reason, n.donors)
+			}
+			n.role, n.startError, n.joinDuration = "Unpromoted", "", 0
+			if n.running {
+				n.killServer()
+			}
+			s.runPacemaker()
+			s.checkAllPromoted()
+			if len(n.donors) > 0 {
+				t.Errorf("the second attempt prefers the donors %q", n.donors)
+			}
+			n.killServer()
+			s.runPacemaker()
+			if len(n.donors) == 0 {
+				t.Error("no donor is preferred after a join has succeeded")
+			}
+		})
 	}
 }

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"holdfast/agents/galera/mariadb"
@@ -116,7 +115,7 @@ func (w *startWatch) hasPeerFailed(s *crm.Status) bool {
 		slices.ContainsFunc(s.Nodes, func(n crm.Node) bool { return n.Unclean }) ||
 		slices.ContainsFunc(s.Instances, func(i crm.Instance) bool { return i.Node != w.node && i.Failed && i.Managed }) ||
 		slices.ContainsFunc(s.Instances, func(i crm.Instance) bool {
-			return strings.HasSuffix(i.Agent, ":IPaddr2") && i.Managed && s.Attribute(i.Node, w.attributeName(attrUnfit)) != ""
+			return i.IsFloatingIP() && i.Managed && s.Attribute(i.Node, w.attributeName(attrUnfit)) != ""
 		})
 }
 

@@ -42,6 +42,10 @@ type Instance struct {
 	PromotionBan string
 }
 
+// IsFloatingIP reports whether the instance is a floating IP. It identifies the resource by its agent,
+// because an administrator may have chosen any name.
+func (i Instance) IsFloatingIP() bool { return strings.HasSuffix(i.Agent, ":IPaddr2") }
+
 // Attribute returns an attribute of a node, or "" if it is not set or the node is offline.
 func (s *Status) Attribute(node, name string) string { return s.Attributes[node][name] }
 
@@ -71,11 +75,10 @@ func (s *Status) Active(resource string) []Instance {
 // holdfast-cluster. Every healthy node has one.
 const readerPrefix = "reader-"
 
-// HasFloatingIPForWriting reports whether a node has a floating IP that is not only for reading. It
-// identifies the resource by its agent, because an administrator may have chosen any name.
+// HasFloatingIPForWriting reports whether a node has a floating IP that is not only for reading.
 func (s *Status) HasFloatingIPForWriting(node string) bool {
 	return slices.ContainsFunc(s.Instances, func(i Instance) bool {
-		return i.Node == node && strings.HasSuffix(i.Agent, ":IPaddr2") && !strings.HasPrefix(i.Resource, readerPrefix)
+		return i.Node == node && i.IsFloatingIP() && !strings.HasPrefix(i.Resource, readerPrefix)
 	})
 }
 
