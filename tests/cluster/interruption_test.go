@@ -18,6 +18,12 @@ import (
 // device that does not answer at once.
 func maxInterruption(reference time.Duration) time.Duration { return 2*reference + time.Second }
 
+// The longest interruptions that can serve as a reference. With a longer one, maxInterruption would accept almost anything.
+const (
+	maxPlannedMove   = 2 * time.Second
+	maxSingleFailure = 10 * time.Second
+)
+
 // compareInterruption fails the test if an interruption is longer than maxInterruption. It keeps the longest one of
 // the case for the results of TestRoutine. when is the start of the message.
 func (f *fixture) compareInterruption(t *testing.T, when string, i interruption) {
@@ -38,7 +44,13 @@ func (c *backgroundClient) summarize(begin time.Time) (ledgerSummary, error) {
 		return ledgerSummary{}, err
 	}
 	defer ledger.Close()
-	return summarizeLedger(ledger, begin, time.Now())
+	return summarizeLedger(ledger, c.ledgerTime(begin), c.ledgerTime(time.Now()))
+}
+
+// ledgerTime converts a result of time.Now to the time in the ledger. chaos reads the wall clock once and
+// then adds the monotonic clock, so the two times differ after a step of the wall clock.
+func (c *backgroundClient) ledgerTime(now time.Time) time.Time {
+	return c.started.Add(now.Sub(c.started))
 }
 
 // measurePlannedMove moves the floating IP to another node and back, and stores how long this
@@ -58,6 +70,9 @@ func (f *fixture) measurePlannedMove(t *testing.T) {
 			summary, err = f.client.summarize(begin)
 			return fmt.Sprint(summary, err), err == nil && len(summary.holders) > 0 && summary.holders[len(summary.holders)-1] == node
 		})
+	}
+	if summary.interruption > maxPlannedMove {
+		t.Errorf("a planned move interrupted clients for %v, want at most %v", summary.interruption, maxPlannedMove)
 	}
 	f.client.plannedMove = summary.interruption
 	f.run(t, "db1", "pcs", "resource", "update", "vip", "hand_over=") // the default again
@@ -129,6 +144,9 @@ func (f *fixture) measureSingleFailure(t *testing.T, failure failure, onHolder b
 func (f *fixture) measureFailureAndRecover(t *testing.T, failure failure, node, witness string) time.Duration {
 	t.Helper()
 	interruption := f.measureFailure(t, failure, node, witness)
+	if interruption > maxSingleFailure {
+		t.Errorf("the failure of %s interrupted clients for %v, want at most %v", node, interruption, maxSingleFailure)
+	}
 	plugInCable(t, f, node)
 	f.waitHealthy(t, witness)
 	f.waitSynced(t)

@@ -237,6 +237,7 @@ func (f *fixture) saveLogs(t *testing.T, name string) {
 type backgroundClient struct {
 	stopFile    string        // chaos stops writing when this file exists
 	ledger      string        // the file in which chaos records the result of each write
+	started     time.Time     // when chaos was started; see ledgerTime
 	plannedMove time.Duration // the interruption by a planned move; see measurePlannedMove
 	cancel      context.CancelFunc
 	done        chan clientReport
@@ -260,7 +261,10 @@ func (f *fixture) startClient(t *testing.T, more ...string) *backgroundClient {
 	dir := t.TempDir()
 	startedFile, stopFile := filepath.Join(dir, "started"), filepath.Join(dir, "stop")
 	ctx, cancel := context.WithCancel(context.WithoutCancel(t.Context()))
-	c := &backgroundClient{stopFile: stopFile, ledger: filepath.Join(dir, "ledger"), cancel: cancel, done: make(chan clientReport, 1)}
+	c := &backgroundClient{
+		stopFile: stopFile, ledger: filepath.Join(dir, "ledger"), started: time.Now(),
+		cancel: cancel, done: make(chan clientReport, 1),
+	}
 	go func() {
 		options := slices.Concat(backgroundClientOptions, more, []string{"--ledger", c.ledger})
 		// A failed test does not create the stop file. Then the command ends when the directory is deleted.
