@@ -99,7 +99,7 @@ func testIPv6Cluster(t *testing.T, f *fixture) {
 		t.Errorf("%s answers at the floating IP, want %s", got, holder)
 	}
 	f.putInStandby(t, holder)
-	f.waitAllVotes(t, others[0])
+	f.waitArbitrator(t, others[0])
 	f.waitStatus(t, others[0], "the floating IP on another node", func(s clusterStatus) bool { return len(s.Running("vip")) == 1 && s.Running("vip")[0] != holder })
 	if got := strings.TrimSpace(f.run(t, others[0], queryHostname...)); got == holder {
 		t.Errorf("%s answers at the floating IP although it is in standby", got)

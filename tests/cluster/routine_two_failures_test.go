@@ -95,7 +95,7 @@ func testTwoFailures(t *testing.T, f *fixture, first, second failure, onHolder b
 	}
 	first.run(t, f, others[0])
 	f.waitService(t, survivor, "without "+others[0])
-	f.waitAllVotes(t, survivor)
+	f.waitArbitrator(t, survivor)
 	server := f.serverPID(t, survivor)
 	duration := f.measureFailure(t, second, node, survivor)
 	f.compareInterruption(t, "without "+others[0], interruption{duration, alone, "single failure"})

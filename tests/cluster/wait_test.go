@@ -172,10 +172,15 @@ func (f *fixture) powerOn(t *testing.T, nodes ...string) {
 	}
 }
 
-// waitAllVotes waits until all three nodes are in Galera's primary component, according to the
-// server of a node. The arbitrator represents a node whose server is stopped.
-func (f *fixture) waitAllVotes(t *testing.T, node string) {
+// waitArbitrator waits until Galera's primary component has two servers and the arbitrator of the third
+// node, according to the server of a node. The size alone is not sufficient, because a server that has
+// just died still counts.
+func (f *fixture) waitArbitrator(t *testing.T, node string) {
 	t.Helper()
+	waitUntil(t, f.timeout, "an arbitrator in the view of "+node, func(ctx context.Context) (string, bool) {
+		out, err := f.Exec(ctx, node, "mariadb", "-N", "-B", "-e", "SELECT node_name FROM mysql.wsrep_cluster_members")
+		return fmt.Sprintf("members %q, error %v", out, err), err == nil && strings.Contains(out, "arbitrator-")
+	})
 	f.waitPrimaryComponent(t, node, len(lab.NodeNames()))
 }
 
