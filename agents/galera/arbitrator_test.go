@@ -43,6 +43,25 @@ func TestDemotedNodeHasArbitrator(t *testing.T) {
 	}
 }
 
+// An administrator changes the option files while the server runs.
+func TestOptionsOfArbitrator(t *testing.T) {
+	const previous, present = "evs.suspect_timeout=PT0.5S", "evs.suspect_timeout=PT5S"
+	for _, test := range []struct{ name, action, configError, want string }{
+		{"an orderly shutdown", "demote", "", present},
+		{"the files are invalid", "demote", "unknown variable 'x=1'", previous},
+		{"stop must not run the server's program", "stop", "", previous},
+	} {
+		s := newSimulation(t)
+		n := s.node("db3")
+		n.options = previous
+		s.runPacemaker()
+		n.options, n.configError = present, test.configError
+		if s.runAction("db3", test.action); !n.hasArbitrator || n.arbitratorOptions != test.want {
+			t.Errorf("%s: the arbitrator runs (%v) with %q, want %q", test.name, n.hasArbitrator, n.arbitratorOptions, test.want)
+		}
+	}
+}
+
 // A node in standby is rebooted, and its option files cannot be read, so the arbitrator cannot start. No
 // monitor runs there, so only the node attribute shows this.
 func TestMissingVoteIsShown(t *testing.T) {

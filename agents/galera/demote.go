@@ -54,7 +54,22 @@ func (c *call) demote(ctx context.Context) (ocf.Code, error) {
 		return 0, err
 	}
 	c.log.Info("the server is stopped", "position", r.Position, "safe_to_bootstrap", r.Safe)
+	c.updateCachedConfig(ctx)
 	return ocf.Success, nil
+}
+
+// updateCachedConfig reads the option files for the arbitrator. The options of the server's last
+// start may no longer fit the other members: during a switch to encryption, an arbitrator with the
+// old timeouts cannot join, and the members commit nothing while it tries.
+//
+// Call it only after the position was read. It can run the server's program, which would kill a
+// running recovery, or hang on a stalled disk and make stop fail.
+func (c *call) updateCachedConfig(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, fileReadTimeout)
+	defer cancel()
+	if _, err := c.server.Config(ctx, c.serverOptions()); err != nil {
+		c.log.Warn("could not read the server's configuration, so the arbitrator may use the previous options", "error", err)
+	}
 }
 
 // sessionPause is the time between two searches for idle sessions. InnoDB's list of transactions can be

@@ -42,7 +42,7 @@ func (f *fakeServer) Config(_ context.Context, options mariadb.Options) (mariadb
 	if f.n.missing[options.Binary] || f.n.missing[options.Config] {
 		return mariadb.Config{}, errors.New("the server cannot read its configuration: no such file or directory")
 	}
-	f.n.cachedSocket = f.n.socket
+	f.n.cachedSocket, f.n.cachedOptions = f.n.socket, f.n.options
 	config, _ := f.CachedConfig()
 	config.LogError = options.Log
 	return config, nil
@@ -53,7 +53,7 @@ func (f *fakeServer) CachedConfig() (mariadb.Config, bool) {
 	return mariadb.Config{
 		Datadir: "/var/lib/mysql", RedoLogDir: f.n.redoLogDir, OtherData: f.n.otherData, BinaryLog: "/var/lib/mysql-binlog/holdfast",
 		Socket: f.n.cachedSocket, PIDFile: "/run/mysqld/mysqld.pid", BindAddress: "*", User: "mysql", Group: "mysql",
-		SSTDonor: f.n.configuredDonor,
+		SSTDonor: f.n.configuredDonor, ProviderOptions: f.n.cachedOptions,
 	}, f.n.cachedSocket != ""
 }
 
@@ -86,12 +86,14 @@ func (f *fakeServer) LacksArbitrator(context.Context) bool {
 }
 
 // StartArbitrator marks an arbitrator as running on this node. The test fails if the server runs.
-func (f *fakeServer) StartArbitrator(context.Context, arbitrator.Settings) error {
+func (f *fakeServer) StartArbitrator(_ context.Context, settings arbitrator.Settings) error {
 	f.sim.countCall()
 	if f.n.running {
 		f.sim.t.Errorf("%s: an arbitrator starts while the server runs", f.n.name)
 	}
-	f.n.hasArbitrator = true
+	if !f.n.hasArbitrator { // a running arbitrator does not read the settings again
+		f.n.hasArbitrator, f.n.arbitratorOptions = true, settings.Options
+	}
 	f.n.arbitratorStarts++
 	return nil
 }
