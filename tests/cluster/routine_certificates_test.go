@@ -172,16 +172,32 @@ func (f *fixture) disableEncryption(t *testing.T) {
 	}
 }
 
+// pcsAfterArbitrator replaces pcs. It ends a standby only after the arbitrator of the node has
+// joined, as if the server were down for long. It adds the log of each arbitrator to arbitratorLogs.
+const pcsAfterArbitrator = `#!/bin/sh -e
+if [ "$1 $2" = "node unstandby" ]; then
+	export log='journalctl _SYSTEMD_INVOCATION_ID=$(systemctl show -P InvocationID holdfast-arbitrator)'
+	timeout 60 sh -c 'until eval "$log" | grep -q "JOINED -> SYNCED"; do sleep 0.5; done'
+	eval "$log" >>` + arbitratorLogs + `
+fi
+exec /usr/sbin/pcs "$@"`
+
+const arbitratorLogs = "/var/tmp/arbitrator.log"
+
 // testSwitchToEncryption follows the guide to encrypt a running cluster. It kills "holdfast-cluster
 // encrypt" after each change, and runs it again until it finishes. The command restarts the servers
 // in two rounds. So each server must start twice, and the floating IP may move twice. The nodes must
-// rejoin with IST.
+// rejoin with IST. The arbitrator joins during each restart.
 func testSwitchToEncryption(t *testing.T, f *fixture) {
 	guide := certificatesGuide(t)
 	f.disableEncryption(t)
 	f.checkPlainTextIsFound(t)
 	timeout := regexp.MustCompile(`evs\.suspect_timeout = \w+(\.\w+)?`).FindString(f.runSQL(t, "db1", "SELECT @@wsrep_provider_options"))
 	f.measurePlannedMove(t)
+	const pcs = "/usr/local/sbin/pcs"
+	for _, node := range lab.NodeNames() {
+		f.changeNode(t, node, "cat >"+pcs+" <<'END'\n"+pcsAfterArbitrator+"\nEND\nchmod +x "+pcs, "rm -f "+pcs+" "+arbitratorLogs)
+	}
 	begin := time.Now()
 	for i, script := range []string{runOnce, runWithKills} {
 		if err := f.runOnAllNodes(t.Context(), "sh", "-ec", script, "sh", guide[i].commands); err != nil {
@@ -200,10 +216,14 @@ func testSwitchToEncryption(t *testing.T, f *fixture) {
 			}
 		}
 		f.checkIST(t, node)
+		if used := f.run(t, node, "grep", "-o", "options: .*", arbitratorLogs); strings.Count(used, "evs.suspect_timeout=PT5.000S") != 2 {
+			t.Errorf("the arbitrator of %s has not joined twice with the long suspect timeout:\n%s", node, used)
+		}
 		if found := f.runCheck(t.Context(), node); strings.Contains(found, "WRONG  encryption") {
 			t.Errorf("check on %s:\n%s", node, found)
 		}
 	}
+	f.undoAllChanges(t)
 	f.checkNoFailedActions(t)
 }
 
@@ -238,6 +258,8 @@ func testRenewedCertificates(t *testing.T, f *fixture) {
 			t.Errorf("the server of %s still uses its old certificate", node.Name)
 		}
 	}
+	// The timer does this if the clock is set again and again. By default systemd allows five starts in ten seconds.
+	f.run(t, "db1", "sh", "-ec", "for i in $(seq 12); do systemctl start holdfast-certificate; done")
 	f.checkServersNotRestarted(t, "after the renewal", servers)
 	f.checkInterruption(t, "after the renewal", begin, 0)
 	_, others := f.holder(t)
