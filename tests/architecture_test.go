@@ -29,7 +29,7 @@ var allowedImports = map[string][]string{
 	"agents/galera/bootstrap":  {},
 	"agents/galera/mariadb":    {"agents/galera/wsrep", "agents/internal/arbitrator", "files", "agents/internal/proc"},
 	"agents/announce":          {"agents/internal/lan"},
-	"agents/arbitrator":        {"agents/internal/", "crmbridge/pacemaker"},
+	"agents/arbitrator":        {"agents/internal/", "agents/galera/mariadb", "crmbridge/pacemaker"},
 	"agents/backup":            {"cli", "crmbridge/backup", "agents/backup/", "agents/internal/crm", "files", "agents/galera/bootstrap", "agents/galera/wsrep"},
 	"agents/backup/catalog":    {"crmbridge/backup"},
 	"agents/ipaddr2":           {"ocf", "agents/ipaddr2/", "agents/internal/crm", "agents/internal/lan", "agents/internal/longpoll", "agents/galera/wsrep"},

@@ -15,6 +15,7 @@ import (
 	"syscall"
 	"time"
 
+	"holdfast/agents/galera/mariadb"
 	"holdfast/agents/internal/arbitrator"
 )
 
@@ -37,12 +38,12 @@ const endSignal = syscall.SIGINT
 
 // garbdArguments returns the arguments of garbd. Its name is arbitrator-NODE, which the servers
 // show in the table mysql.wsrep_cluster_members.
-func garbdArguments(s arbitrator.Settings) []string {
+func garbdArguments(s arbitrator.Settings, server mariadb.Config) []string {
 	return []string{
 		"--name", "arbitrator-" + s.Node,
 		"--address", s.Address,
-		"--group", s.Group,
-		"--options", providerOptions(s.Options),
+		"--group", server.ClusterName,
+		"--options", providerOptions(server.ProviderOptions),
 	}
 }
 
@@ -77,15 +78,25 @@ type garbd struct {
 }
 
 // startGarbd starts garbd as the user of the server and does not wait until it has joined.
-func startGarbd(s arbitrator.Settings) (*garbd, error) { return startProgram(arbitrator.Program, s) }
-
-// startProgram is startGarbd with another path of the program garbd, for tests.
-func startProgram(program string, s arbitrator.Settings) (*garbd, error) {
-	credential, err := credentialOf(s.User)
+//
+// It reads the server's configuration at each start, because older options may no longer fit the other
+// members. During a switch to encryption, garbd cannot join with the old timeouts, and the members
+// commit nothing while it tries.
+func startGarbd(s arbitrator.Settings) (*garbd, error) {
+	server, err := mariadb.ReadCachedConfig()
 	if err != nil {
 		return nil, err
 	}
-	cmd := exec.Command(program, garbdArguments(s)...) //nolint:noctx // a context would kill it
+	return startProgram(s.User, arbitrator.Program, garbdArguments(s, server)...)
+}
+
+// startProgram starts garbd from the path program, as the user account.
+func startProgram(account, program string, args ...string) (*garbd, error) {
+	credential, err := credentialOf(account)
+	if err != nil {
+		return nil, err
+	}
+	cmd := exec.Command(program, args...) //nolint:noctx // a context would kill it
 	cmd.Dir = "/"
 	cmd.Stdout = os.Stdout
 	cmd.SysProcAttr = &syscall.SysProcAttr{Credential: credential}

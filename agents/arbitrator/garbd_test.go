@@ -11,7 +11,6 @@ import (
 	"syscall"
 	"testing"
 
-	"holdfast/agents/internal/arbitrator"
 	"holdfast/tests/executable"
 )
 
@@ -81,7 +80,7 @@ func startScript(t *testing.T, script string) *garbd {
 	t.Helper()
 	program := filepath.Join(t.TempDir(), "garbd")
 	executable.Write(t, program, "#!/bin/sh\n"+script+"\n")
-	g, err := startProgram(program, arbitrator.Settings{})
+	g, err := startProgram("", program)
 	if err != nil {
 		t.Fatal(err)
 	}

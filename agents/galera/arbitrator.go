@@ -53,18 +53,13 @@ func (c *call) arbitratorSettings(ctx context.Context) (arbitrator.Settings, err
 	if len(c.names.nodes) > 2 && !c.host.Executable(arbitrator.Program) {
 		return arbitrator.Settings{}, errors.New("galera-arbitrator-4 is not installed")
 	}
-	config, ok := c.server.CachedConfig()
-	if !ok {
-		var err error
-		if config, err = c.server.Config(ctx, c.serverOptions()); err != nil {
+	if _, ok := c.server.CachedConfig(); !ok { // the arbitrator reads the options of garbd from the cache
+		if _, err := c.server.Config(ctx, c.serverOptions()); err != nil {
 			return arbitrator.Settings{}, err
 		}
 	}
 	if err := c.findNodeName(ctx); err != nil {
 		return arbitrator.Settings{}, err
 	}
-	return arbitrator.Settings{
-		Resource: c.resource, Node: c.node, Address: c.address, Group: config.ClusterName,
-		Options: config.ProviderOptions, User: c.user,
-	}, nil
+	return arbitrator.Settings{Resource: c.resource, Node: c.node, Address: c.address, User: c.user}, nil
 }

@@ -56,8 +56,8 @@ func TestOptionsOfArbitrator(t *testing.T) {
 		n.options = previous
 		s.runPacemaker()
 		n.options, n.configError = present, test.configError
-		if s.runAction("db3", test.action); !n.hasArbitrator || n.arbitratorOptions != test.want {
-			t.Errorf("%s: the arbitrator runs (%v) with %q, want %q", test.name, n.hasArbitrator, n.arbitratorOptions, test.want)
+		if s.runAction("db3", test.action); !n.hasArbitrator || n.cachedOptions != test.want {
+			t.Errorf("%s: the arbitrator runs (%v) with %q, want %q", test.name, n.hasArbitrator, n.cachedOptions, test.want)
 		}
 	}
 }

@@ -58,9 +58,8 @@ func (c *call) demote(ctx context.Context) (ocf.Code, error) {
 	return ocf.Success, nil
 }
 
-// updateCachedConfig reads the option files for the arbitrator. The options of the server's last
-// start may no longer fit the other members: during a switch to encryption, an arbitrator with the
-// old timeouts cannot join, and the members commit nothing while it tries.
+// updateCachedConfig reads the option files for the arbitrator. After a crash the next start reads
+// them, but in standby no start follows.
 //
 // Call it only after the position was read. It can run the server's program, which would kill a
 // running recovery, or hang on a stalled disk and make stop fail.

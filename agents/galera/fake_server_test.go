@@ -86,14 +86,15 @@ func (f *fakeServer) LacksArbitrator(context.Context) bool {
 }
 
 // StartArbitrator marks an arbitrator as running on this node. The test fails if the server runs.
-func (f *fakeServer) StartArbitrator(_ context.Context, settings arbitrator.Settings) error {
+func (f *fakeServer) StartArbitrator(context.Context, arbitrator.Settings) error {
 	f.sim.countCall()
 	if f.n.running {
 		f.sim.t.Errorf("%s: an arbitrator starts while the server runs", f.n.name)
 	}
-	if !f.n.hasArbitrator { // a running arbitrator does not read the settings again
-		f.n.hasArbitrator, f.n.arbitratorOptions = true, settings.Options
+	if _, ok := f.CachedConfig(); !ok {
+		f.sim.t.Errorf("%s: an arbitrator starts without a cached configuration", f.n.name)
 	}
+	f.n.hasArbitrator = true
 	f.n.arbitratorStarts++
 	return nil
 }

@@ -96,8 +96,8 @@ type fakeNode struct {
 	transactions     int    // open ones, on connections that the node kept after a move of the floating IP
 	onTransactionEnd func() // called before the end of each of them
 
-	// wsrep_provider_options in the option files, in the cached configuration, and of the arbitrator
-	options, cachedOptions, arbitratorOptions string
+	// wsrep_provider_options in the option files, and in the cached configuration, which the arbitrator reads
+	options, cachedOptions string
 
 	// Answers to queries
 	status             mariadb.Status  // of a member; the zero value: synced

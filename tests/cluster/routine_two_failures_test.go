@@ -5,6 +5,7 @@ package cluster
 import (
 	"context"
 	"slices"
+	"strings"
 	"testing"
 )
 
@@ -48,7 +49,10 @@ func twoFailureCases() []routineCase {
 		add(first, killed, false)
 		add(first, powerCut, false)
 	}
-	return append(cases, routineCase{name: "standby-off-then-power-cut", expected: "the service returns when the node with the power cut has booted", run: testPowerCutWithNodeOff})
+	return append(cases,
+		routineCase{name: "standby-off-then-power-cut", expected: "the service returns when the node with the power cut has booted", run: testPowerCutWithNodeOff},
+		routineCase{name: "arbitrator-after-crash", expected: "the arbitrator uses the present option files, not those of the server's start", run: testArbitratorAfterCrash},
+	)
 }
 
 func unplugCable(t *testing.T, f *fixture, node string) {
@@ -132,4 +136,20 @@ func testPowerCutWithNodeOff(t *testing.T, f *fixture) {
 	})
 	f.powerOn(t, holder)
 	f.waitService(t, others[1], "after "+holder+" has booted, with "+others[0]+" still off")
+}
+
+// testArbitratorAfterCrash changes Galera's options while a server runs, as "holdfast-cluster encrypt"
+// does. Then the server crashes and stays down.
+func testArbitratorAfterCrash(t *testing.T, f *fixture) {
+	const option = "gmcast.time_wait=PT6S"
+	holder, others := f.holder(t)
+	node := others[0]
+	options := f.run(t, node, "sh", "-c", "my_print_defaults mariadbd | sed -n 's/^--wsrep_provider_options=//p'")
+	// The agent starts no server with this bind_address.
+	f.addServerOption(t, node, "bind_address=127.0.0.1\nwsrep_provider_options="+strings.TrimSpace(options)+"; "+option)
+	f.killServer(t, node)
+	f.waitArbitrator(t, holder)
+	if command := f.run(t, node, "pgrep", "--list-full", "--exact", "garbd"); !strings.Contains(command, option) {
+		t.Errorf("the arbitrator does not have %s: %s", option, command)
+	}
 }

@@ -13,7 +13,7 @@ import (
 	"strings"
 )
 
-// configFile caches the configuration of the last start, so that a monitor does not run the
+// configFile caches the server's configuration, so that monitors and the arbitrator do not run the
 // server's program.
 const configFile = runDir + "/galera-config"
 
@@ -25,14 +25,19 @@ const (
 	keyGroup       = "unit-group"
 )
 
-// CachedConfig returns the configuration that Config last saved, without MissingMount; false if
-// there is none. The configuration may have changed since.
-func (s *Service) CachedConfig() (Config, bool) {
+// ReadCachedConfig returns the configuration that [Service.Config] last saved, without MissingMount.
+// The option files may have changed since.
+func ReadCachedConfig() (Config, error) {
 	text, err := os.ReadFile(configFile)
 	if err != nil {
-		return Config{}, false
+		return Config{}, fmt.Errorf("read the cached configuration of the server: %w", err)
 	}
-	c, err := parseConfig(string(text))
+	return parseConfig(string(text))
+}
+
+// CachedConfig returns the result of [ReadCachedConfig]; false if there is none.
+func (s *Service) CachedConfig() (Config, bool) {
+	c, err := ReadCachedConfig()
 	return c, err == nil
 }
 

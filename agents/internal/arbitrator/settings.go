@@ -20,13 +20,12 @@ const SettingsPath = "/run/holdfast/arbitrator.json"
 // pc::Proto::handle_state in gcomm/src/pc_proto.cpp of Galera 26.4).
 const Attribute = "galera-arbitrator"
 
-// Settings are what the arbitrator needs to join the Galera cluster instead of this node's server.
+// Settings are what the arbitrator needs to join the Galera cluster instead of this node's server,
+// in addition to the configuration of that server.
 type Settings struct {
 	Resource string `json:"resource"` // the id of the galera resource, without a clone's ":N"
 	Node     string `json:"node"`     // Pacemaker's name of this node
 	Address  string `json:"address"`  // wsrep_cluster_address, with at least one peer
-	Group    string `json:"group"`    // wsrep_cluster_name
-	Options  string `json:"options"`  // the server's wsrep_provider_options, unchanged
 	User     string `json:"user"`     // the user that runs the server; perhaps only this user can read the TLS key
 }
 
@@ -68,8 +67,6 @@ func (s Settings) check() error {
 		return errors.New("the arbitrator's settings contain no resource name")
 	case s.Node == "":
 		return errors.New("the arbitrator's settings do not contain Pacemaker's name of this node; the next monitor of the galera resource writes the settings again")
-	case s.Group == "":
-		return errors.New("the arbitrator's settings do not contain wsrep_cluster_name")
 	case !isGcomm || strings.Trim(peers, ", ") == "":
 		return fmt.Errorf("the arbitrator's cluster address %q has no node; set gcomm://node1,node2", s.Address)
 	}

@@ -7,10 +7,7 @@ import (
 )
 
 func TestSettings(t *testing.T) {
-	good := Settings{
-		Resource: "galera", Node: "db1", Address: "gcomm://db1,db2,db3", Group: "holdfast",
-		Options: "evs.suspect_timeout=PT0.5S", User: "mysql",
-	}
+	good := Settings{Resource: "galera", Node: "db1", Address: "gcomm://db1,db2,db3", User: "mysql"}
 	text, err := good.Encode()
 	if err != nil {
 		t.Fatal(err)
