@@ -116,7 +116,7 @@ func (c *call) nodeWithoutInstance(s *crm.Status, names []string) string {
 // deleteLateResult deletes the election result that a node published for peer after the promotion
 // of peer. That node decided with an older status.
 func (c *call) deleteLateResult(ctx context.Context, s *crm.Status, permanent crm.Attributes, peer string) error {
-	if value := c.operatorAttribute(s, permanent, peer, attrBootstrap); value == "" || value == chosenValue {
+	if value := c.operatorAttribute(s.Attributes, permanent, peer, attrBootstrap); value == "" || value == chosenValue {
 		return nil
 	}
 	return c.updateAttributes(ctx, c.attributeChange(peer, attrBootstrap, ""))

@@ -13,19 +13,22 @@ import (
 	"holdfast/agents/internal/crm"
 )
 
-// checkPermanentAttributes checks the permanent attributes of this node, whose server is a member
-// with the status st. It returns true if they are right now.
+// checkAttributes checks the attributes that decide the next election. The server of this node is a
+// member with the status st. It returns true if they are right now.
 //
 // It writes the record of the node's data if that is missing or wrong: after the promotion, after an
 // error or an upgrade of the agent, or if an operator has created a new cluster or restored an old
-// CIB. pcs status shows an attribute that an operator has set permanently by mistake, unless there is
-// another message. Errors are only logged, because a healthy server must not fail for them.
-func (c *call) checkPermanentAttributes(ctx context.Context, st mariadb.Status) bool {
+// CIB. It deletes the transient attributes of operators. pcs status shows one that is permanent, unless
+// there is another message. Errors are only logged, because a healthy server must not fail for them.
+func (c *call) checkAttributes(ctx context.Context, st mariadb.Status) bool {
 	ctx, cancel := context.WithTimeout(ctx, fileReadTimeout)
 	defer cancel()
 	err := c.recordHistory(ctx, st)
+	if err == nil {
+		err = c.deleteElectionAttributes(ctx)
+	}
 	if err != nil {
-		c.log.Warn("could not check the permanent attributes of this node; the next monitor tries again", "error", err)
+		c.log.Warn("could not check the node attributes; the next monitor tries again", "error", err)
 	}
 	name := c.permanentOperatorAttribute(c.permanent)
 	if name != "" && c.degradedReason == "" {

@@ -198,7 +198,7 @@ func (c *call) evaluateStatus(ctx context.Context, st mariadb.Status) (ocf.Code,
 	if c.hasHealthyAttributes() {
 		return ocf.RunningPromoted, nil
 	}
-	if c.checkPermanentAttributes(ctx, st) && isPublished && h.text == "" {
+	if c.checkAttributes(ctx, st) && isPublished && h.text == "" {
 		if err := c.updateState(func(s *state) { s.attributesChecked = c.clock.Now() }); err != nil {
 			c.log.Warn("could not save the state of this node; the next monitor reads the attributes again", "error", err)
 		}

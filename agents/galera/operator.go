@@ -12,7 +12,7 @@ import (
 // attribute counts: the choice is for one election, and a permanent attribute would still be there
 // years later.
 func (c *call) isChosenByOperator(s *crm.Status, permanent crm.Attributes, node string) bool {
-	return c.operatorAttribute(s, permanent, node, attrBootstrap) == chosenValue
+	return c.operatorAttribute(s.Attributes, permanent, node, attrBootstrap) == chosenValue
 }
 
 // operatorsChoice returns the first node that an operator chose to bootstrap; "" if there is none.
@@ -59,10 +59,10 @@ func (c *call) peerWithoutReport(s *crm.Status, name string) string {
 }
 
 // operatorAttribute returns the value of an attribute that operators set, if it is transient.
-// crm_mon, the source of s, does not distinguish permanent attributes. Therefore, the result is
-// "" if the value is the same as in permanent.
-func (c *call) operatorAttribute(s *crm.Status, permanent crm.Attributes, node, name string) string {
-	value := s.Attribute(node, c.attributeName(name))
+// values may come from crm_mon, which does not distinguish permanent attributes. Therefore, the
+// result is "" if the value is the same as in permanent.
+func (c *call) operatorAttribute(values, permanent crm.Attributes, node, name string) string {
+	value := values[node][c.attributeName(name)]
 	if value == permanent[node][c.attributeName(name)] {
 		return ""
 	}
@@ -71,16 +71,30 @@ func (c *call) operatorAttribute(s *crm.Status, permanent crm.Attributes, node, 
 
 // electionAttributeDeletions returns the changes that delete the operators' attributes and the
 // result of an election on all nodes, because they count for one election only.
-func (c *call) electionAttributeDeletions(s *crm.Status, permanent crm.Attributes) []crm.Change {
+func (c *call) electionAttributeDeletions(values, permanent crm.Attributes) []crm.Change {
 	var changes []crm.Change
 	for _, node := range c.names.nodes {
 		for _, name := range []string{attrBootstrap, attrIgnore} {
-			if c.operatorAttribute(s, permanent, node, name) != "" {
+			if c.operatorAttribute(values, permanent, node, name) != "" {
 				changes = append(changes, c.attributeChange(node, name, ""))
 			}
 		}
 	}
 	return changes
+}
+
+// deleteElectionAttributes deletes the operators' attributes and the result of an election on all
+// nodes. Call it on a member of a running cluster. An operator may have set them after the election.
+// They would then decide the next one, perhaps weeks later, and lose the writes since.
+func (c *call) deleteElectionAttributes(ctx context.Context) error {
+	if err := c.readAttributes(ctx); err != nil {
+		return err
+	}
+	changes := c.electionAttributeDeletions(c.transient, c.permanent)
+	for _, change := range changes {
+		c.log.Warn("deleting an attribute for an election, because the cluster is running", "attribute", change.Name, "node", change.Node)
+	}
+	return c.updateAttributes(ctx, changes...)
 }
 
 // permanentOperatorAttribute returns the name of an attribute that an operator set permanently on

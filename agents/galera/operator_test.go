@@ -40,6 +40,42 @@ func TestIgnoreCountsForOneElection(t *testing.T) {
 	}
 }
 
+// An operator chooses db3, which is in standby, although the cluster runs. Later all servers crash.
+func TestLateChoiceDoesNotCount(t *testing.T) {
+	s := runWithLateOverride(t, "galera-bootstrap", "true")
+	s.crashNodes(s.nodes[:2], false)
+	s.node("db3").banned = false
+	s.runElection() // fails the test if db3 bootstraps
+	s.checkAllPromoted()
+}
+
+// An operator gives up the data of db1 although the cluster runs. Later only db1 has the last writes.
+func TestLateIgnoreDoesNotCount(t *testing.T) {
+	s := runWithLateOverride(t, "galera-ignore", "db1")
+	s.stopInstance(s.node("db2"))
+	s.commit(5)
+	s.crashNodes(s.nodes[:1], true)
+	s.node("db3").banned = false
+	if s.runElection(); len(s.members()) > 0 {
+		t.Errorf("the cluster was bootstrapped without db1:\n%s", s)
+	}
+}
+
+// runWithLateOverride returns a cluster that has run for a while since an operator set a transient
+// attribute on db3, which is in standby.
+func runWithLateOverride(t *testing.T, name, value string) *simulation {
+	t.Helper()
+	s := newSimulation(t)
+	s.runPacemaker()
+	s.stopInstance(s.node("db3"))
+	s.node("db3").banned = true
+	s.attrs["db3"][name] = value
+	s.commit(5)
+	s.now = s.now.Add(attributesCheckInterval)
+	s.runPacemaker()
+	return s
+}
+
 // An operator bootstraps a new, empty cluster on db1 while the other nodes are off. Later they return with
 // data of the old cluster, and db1 fails. They must not bootstrap the old cluster, because clients would
 // read old data.

@@ -103,7 +103,7 @@ func (c *call) joinOrBootstrap(ctx context.Context) (ocf.Code, error) {
 	if reason := c.manualServerReason(ctx, s); reason != "" {
 		return c.postponePromotion(ctx, reason)
 	}
-	return c.bootstrapCluster(ctx, own, nodes, c.filterConfiguredNodes(permanent, bypassed), c.electionAttributeDeletions(s, permanent))
+	return c.bootstrapCluster(ctx, own, nodes, c.filterConfiguredNodes(permanent, bypassed), c.electionAttributeDeletions(s.Attributes, permanent))
 }
 
 // postponePromotion ends a promotion whose server must not or cannot start now, without an error; it

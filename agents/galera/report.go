@@ -141,7 +141,7 @@ func (c *call) pacemakerState(s *crm.Status, stopped []string, node string) boot
 // stopped, because it counts for one election.
 func (c *call) isIgnored(s *crm.Status, permanent crm.Attributes, node string) bool {
 	for _, carrier := range c.names.nodes {
-		names := strings.Split(c.operatorAttribute(s, permanent, carrier, attrIgnore), ",")
+		names := strings.Split(c.operatorAttribute(s.Attributes, permanent, carrier, attrIgnore), ",")
 		if carrier != node && slices.Contains(names, node) {
 			return true
 		}
