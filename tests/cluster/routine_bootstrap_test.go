@@ -26,6 +26,7 @@ func bootstrapCases() []routineCase {
 		{name: "manual-server", expected: "after the steps of the guide, the cluster has the data of a server that an operator has started", run: testManualServer},
 		{name: "permanent-bootstrap", expected: "a permanent galera-bootstrap has no effect, and pcs status shows the command that deletes it", run: testPermanentBootstrap},
 		{name: "permanent-ignore", expected: "a permanent galera-ignore has no effect, and pcs status shows the command that deletes it", run: testPermanentIgnore},
+		{name: "late-override", expected: "a running cluster deletes galera-bootstrap and galera-ignore, also on a node in standby", run: testLateOverride},
 	}
 }
 
@@ -368,4 +369,18 @@ func testPermanentIgnore(t *testing.T, f *fixture) {
 	f.waitHealthy(t, "db1")
 	f.waitSynced(t)
 	f.waitFailureReason(t, "db1", "db1", "the permanent attribute galera-ignore has no effect; to delete it, run: crm_attribute -N db1")
+}
+
+// testLateOverride sets the operator's attributes although the cluster runs. In the next election,
+// they would choose the old data of the node in standby.
+func testLateOverride(t *testing.T, f *fixture) {
+	f.putInStandby(t, "db3")
+	f.waitArbitrator(t, "db1") // stop has ended, which also deletes these attributes
+	for name, value := range map[string]string{"galera-bootstrap": "true", "galera-ignore": "db1"} {
+		f.run(t, "db1", "crm_attribute", "-l", "reboot", "-N", "db3", "-n", name, "-v", value)
+		waitUntil(t, f.timeout, "the deletion of "+name, func(ctx context.Context) (string, bool) {
+			out, err := f.Exec(ctx, "db1", "attrd_updater", "--query", "--node", "db3", "--name", name)
+			return out, err == nil && strings.Contains(out, `value=""`)
+		})
+	}
 }
