@@ -80,7 +80,7 @@ func (c *call) startAndJoin(ctx context.Context, peer string, own report, failed
 		return 0, err
 	}
 	w := &startWatch{call: c, receivesData: true, joinTimeout: startJoinTimeout, stopsForFailures: true, failedPeers: failedPeers}
-	err = c.startServer(ctx, mariadb.StartOptions{Position: own.StartPosition, Donors: c.preferredDonors(ctx, permanent)}, w)
+	err = c.startServer(ctx, c.joinOptions(ctx, permanent, own), w)
 	switch {
 	case err == nil:
 		c.log.Info("Galera started")
@@ -99,6 +99,11 @@ func (c *call) startAndJoin(ctx context.Context, peer string, own report, failed
 		c.log.Warn("this node cannot join or bootstrap a cluster now; the next monitor tries again", "error", err)
 	}
 	return ocf.Success, nil
+}
+
+// joinOptions returns the options with which the server joins the cluster.
+func (c *call) joinOptions(ctx context.Context, permanent crm.Attributes, own report) mariadb.StartOptions {
+	return mariadb.StartOptions{Position: own.StartPosition, Donors: c.preferredDonors(ctx, permanent)}
 }
 
 // preferredDonors returns the peers that can send a state transfer without delaying the writes of
@@ -246,8 +251,7 @@ func (c *call) joinCluster(ctx context.Context, permanent crm.Attributes, peer s
 		return 0, err
 	}
 	w := &startWatch{call: c, receivesData: true, joinTimeout: promoteJoinTimeout}
-	start := mariadb.StartOptions{Position: own.StartPosition, Donors: c.preferredDonors(ctx, permanent)}
-	return c.finishPromotion(ctx, w, c.startServer(ctx, start, w))
+	return c.finishPromotion(ctx, w, c.startServer(ctx, c.joinOptions(ctx, permanent, own), w))
 }
 
 // abandonJoin stops a server whose cluster has no other member any more, and publishes the position
