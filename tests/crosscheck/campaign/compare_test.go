@@ -271,6 +271,16 @@ func TestSecondInterruptionIsMissing(t *testing.T) {
 	}
 }
 
+func TestTooLongInterruptionIsWrong(t *testing.T) {
+	for end, isWrong := range map[float64]bool{102.06: false, 102.5: true} {
+		record := nodeLostRecord()
+		record.Interruptions = interruptedUntil(end)
+		if found := compareOne(t, powerCut(), record).Disagreements; slices.ContainsFunc(found, Disagreement.WrongRecord) != isWrong {
+			t.Errorf("until second %v: got %+v, want WrongRecord %v", end, found, isWrong)
+		}
+	}
+}
+
 func TestUnknownFault(t *testing.T) {
 	f := powerCut()
 	f.Name = "earthquake"

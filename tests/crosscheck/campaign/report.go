@@ -97,12 +97,15 @@ func Compare(c Campaign, limits Limits) (Report, error) {
 	return r, nil
 }
 
-// WrongRecord reports whether the record is missing, or has a wrong cause, a wrong value of
-// planned, wrong phases or a missing interruption. It returns false for all other disagreements.
+// WrongRecord reports whether the record is missing on a node, was left open, or has a wrong cause, a
+// wrong value of planned, wrong phases, or an interruption that is wrong by more than
+// [MinInterruption]. It returns false for all other disagreements.
 func (d Disagreement) WrongRecord() bool {
 	switch d.Kind {
-	case noRecord, missingInterruption, wrongCause, wrongPlanned, wrongPhases:
+	case noRecord, missingInterruption, wrongCause, wrongPlanned, wrongPhases, notOnAllNodes, openRecord:
 		return true
+	case extraInterruption, string(Interruption):
+		return d.Difference.Duration().Abs() > MinInterruption
 	}
 	return false
 }
