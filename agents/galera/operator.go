@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 
 	"holdfast/agents/internal/crm"
@@ -73,7 +74,7 @@ func (c *call) operatorAttribute(values, permanent crm.Attributes, node, name st
 // result of an election on all nodes, because they count for one election only.
 func (c *call) electionAttributeDeletions(values, permanent crm.Attributes) []crm.Change {
 	var changes []crm.Change
-	for _, node := range c.names.nodes {
+	for _, node := range slices.Sorted(maps.Keys(values)) {
 		for _, name := range []string{attrBootstrap, attrIgnore} {
 			if c.operatorAttribute(values, permanent, node, name) != "" {
 				changes = append(changes, c.attributeChange(node, name, ""))

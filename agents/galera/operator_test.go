@@ -62,10 +62,13 @@ func TestLateIgnoreDoesNotCount(t *testing.T) {
 }
 
 // runWithLateOverride returns a cluster that has run for a while since an operator set a transient
-// attribute on db3, which is in standby.
+// attribute on db3, which is in standby. Galera has other names for the nodes than Pacemaker.
 func runWithLateOverride(t *testing.T, name, value string) *simulation {
 	t.Helper()
 	s := newSimulation(t)
+	for _, n := range s.nodes {
+		n.env["OCF_RESKEY_wsrep_cluster_address"] = "gcomm://db1.example.com,db2.example.com,db3.example.com"
+	}
 	s.runPacemaker()
 	s.stopInstance(s.node("db3"))
 	s.node("db3").banned = true
