@@ -54,7 +54,8 @@ func (c client) readLayout(ctx context.Context) (layout, error) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, queryTime)
 	defer cancel()
-	command := append(append([]string{"mariadbd"}, c.options...), "--verbose", "--help", "--user="+serverUser)
+	// Even with --help, the program would overwrite the status file of a running server.
+	command := append(append([]string{"mariadbd"}, c.options...), "--loose-wsrep-status-file=", "--verbose", "--help", "--user="+serverUser)
 	out, err := c.run(ctx, program{command: command})
 	if err != nil {
 		return layout{}, fmt.Errorf("read the option files of the server: %w", err)
