@@ -101,7 +101,7 @@ func (s *serviceHistory) occurrence(c Cause) Point {
 			isPeer := f.Subject == SubjectPeers || f.Subject == SubjectMembers // the peer is not named
 			its := f.Node == c.Node && !isPeer || c.Kind == QuorumLoss && f.Abrupt
 			isLater := f.At.After(first.At) && c.Kind != ClusterLost // only one node reported the first evidence
-			if its && f.isOwnFailure() && !isLater {
+			if its && f.isOwnFailure() && !isLater && !s.isStillStopped(f) {
 				return f.point()
 			}
 		}
@@ -111,6 +111,16 @@ func (s *serviceHistory) occurrence(c Cause) Point {
 		return token.point()
 	}
 	return Point{At: first.At, Basis: first.Basis, How: first.What}
+}
+
+// isStillStopped reports whether a fact that states no is only the result of an operation on a resource
+// that did not serve clients before, like a probe on a node that has returned.
+func (s *serviceHistory) isStillStopped(f Fact) bool {
+	before := s.server[f.Node]
+	if f.Subject == SubjectAddress {
+		before = s.address[f.Node]
+	}
+	return f.Source == FromCIB && !f.Abrupt && !before.states(true, f.At.Add(-1))
 }
 
 // detection returns when Pacemaker or Corosync first reported one of the failures after a time; the
