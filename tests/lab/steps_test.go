@@ -37,7 +37,11 @@ func testNodeIdentities(ctx context.Context, t *testing.T, l *lab.Lab) {
 		}
 	}
 	versions := mustRun(ctx, t, l, "db1", "dpkg-query", "--show", "pacemaker", "corosync", "pcs", "mariadb-server", "galera-4")
-	for _, want := range []string{"pacemaker\t2.1.5", "corosync\t3.1.7", "pcs\t0.11.5", "mariadb-server\t1:10.11.", "galera-4\t26.4."} {
+	wanted := []string{"pacemaker\t2.1.5", "corosync\t3.1.7", "pcs\t0.11.5", "mariadb-server\t1:10.11.", "galera-4\t26.4."}
+	if os.Getenv("SUITE") == "trixie" {
+		wanted = []string{"pacemaker\t3.0.", "corosync\t3.1.9", "pcs\t0.12.", "mariadb-server\t1:11.8.", "galera-4\t26.4."}
+	}
+	for _, want := range wanted {
 		if !strings.Contains(versions, want) {
 			t.Errorf("the packages of the nodes do not have %q:\n%s", want, versions)
 		}
