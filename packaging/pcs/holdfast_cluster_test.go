@@ -120,6 +120,7 @@ func TestUsage(t *testing.T) {
 		{[]string{"upgrade", "--release", "bookworm"}, 2, "--release bookworm is not supported; use --release trixie, which is Debian 13"},
 		{[]string{"upgrade", "--release="}, 2, "--release needs the name of a Debian release; use --release trixie"},
 		{[]string{"setup", "--release=trixie"}, 2, "--release and --yes are only for the action upgrade, not for setup"},
+		{[]string{"upgrade", "--other-backup"}, 2, "--other-backup is only for upgrade --release; omit it"},
 		{[]string{"upgrade", "--yes"}, 2, "--yes is only for upgrade --release; omit it"},
 		{[]string{"--settings"}, 2, "--settings needs a file"},
 		{[]string{"--settings", "/nonexistent", "check"}, 2, "/nonexistent does not exist; copy the example"},

@@ -90,7 +90,7 @@ apt-get() {
 require_packages() { :; }
 require_service() { :; }
 download_release() { :; }
-require_backup() { :; }
+holdfast-backup() { :; }
 eval "${4:-}"
 upgrade_release
 `
@@ -219,7 +219,7 @@ func TestReleaseUpgradeOfANodeThatCannotRejoin(t *testing.T) {
 			if out, err := run(t, releaseNode, "db3", cluster, 0, "confirmed=no"); err == nil || !strings.HasSuffix(out, "add --yes\n") {
 				t.Errorf("without --yes: %v\n%s", err, out)
 			}
-			upgradeRelease(t, cluster, "db3")
+			upgradeRelease(t, cluster, "db3", oldBackup)
 			upgradeRelease(t, cluster, "db1")
 			checkLog(t, cluster, "db2 standby, db2 recover, db2 tables, db2 unstandby, db3 recover, db3 tables, "+
 				"db1 standby, db1 recover, db1 tables, db1 unstandby", true)
@@ -295,7 +295,6 @@ pending_updates() { :; }
 written=1000000
 run_sql() { if [[ $1 == *provider* ]]; then echo; echo 'evs.keepalive_period = PT1S; gcache.size = 256M; gmcast.segment = 0'; else echo; printf '%s\t100\n' $written; fi; }
 df() { printf 'Avail\n 9000\n'; }
-holdfast-backup() { echo 'the newest proven backup is from today'; }
 simulated=$'Inst base-files [12] (13)\nInst mariadb-server [10.11] (11.8)\nInst pacemaker [2] (3)\nInst corosync [3]\nRemv libssl3 [3.0]'
 apt-get() {
   grep -rq bookworm "$staging" && echo 'E: the staged sources have the old release' && return 100
@@ -328,8 +327,6 @@ apt-get() {
 				"upgrade db2 when the cluster writes at most 145 KB/s"},
 		{"no access to the server", "run_sql() { false; }",
 			`the server of db2 does not let root read its status; to see the reason, run: mariadb --execute="SHOW STATUS"`},
-		{"old backup", "holdfast-backup() { echo 'the newest proven backup is from May'; false; }",
-			"there is no new proven backup; run holdfast-backup run. holdfast-backup status reports: the newest proven backup is from May"},
 		{"full disk", "df() { printf 'Avail\\n 3000\\n'; }",
 			"/usr has only 3000 MB of free space, but the upgrade needs 3698 MB; delete files there, for example with: apt-get autoremove"},
 		{"full /boot", `df() { if [[ $* == */boot ]]; then printf 'Avail\n 90\n'; else printf 'Avail\n 9000\n'; fi; }`,

@@ -211,7 +211,7 @@ func testReleaseUpgradePowerCut(t *testing.T, f *fixture, nodes []string) {
 	node := nodes[0]
 	done := make(chan error, 1)
 	go func() {
-		_, err := f.Exec(t.Context(), node, "sh", "-c", releaseUpgrade+" --yes")
+		_, err := f.Exec(t.Context(), node, "sh", "-c", releaseUpgrade+" --yes --other-backup")
 		done <- err
 	}()
 	waitUntil(t, releaseTimeout, "half-installed packages on "+node, func(ctx context.Context) (string, bool) {
@@ -232,7 +232,7 @@ func testReleaseUpgradePowerCut(t *testing.T, f *fixture, nodes []string) {
 		}
 	}
 	for _, node := range nodes {
-		f.upgradeNode(t, node, "--yes")
+		f.upgradeNode(t, node, "--yes --other-backup")
 	}
 	f.finishReleaseUpgrade(t)
 	f.checkInterruption(t, "during the upgrade with a power cut", begin, 1)
@@ -242,7 +242,7 @@ func testReleaseUpgradePowerCut(t *testing.T, f *fixture, nodes []string) {
 // service must come back. A node with Debian 12 may not be able to rejoin. Its upgrade must bring it
 // back, and holdfast-cluster check must name this command, also if Pacemaker does not run there.
 func testReleaseUpgradePowerCutAll(t *testing.T, f *fixture, nodes []string) {
-	f.upgradeNode(t, nodes[0], "--yes")
+	f.upgradeNode(t, nodes[0], "--yes --other-backup")
 	f.powerOff(t, lab.NodeNames()...)
 	f.powerOn(t, lab.NodeNames()...)
 	f.waitService(t, nodes[0], "after the power cut of all nodes")
@@ -264,7 +264,7 @@ func testReleaseUpgradePowerCutAll(t *testing.T, f *fixture, nodes []string) {
 		return 0
 	})
 	for _, node := range remaining {
-		f.upgradeNode(t, node, "--yes")
+		f.upgradeNode(t, node, "--yes --other-backup")
 	}
 	f.finishReleaseUpgrade(t)
 }

@@ -3,9 +3,10 @@
 # from pacemaker.service, which is masked while packages are missing. Sourced by holdfast-cluster.
 # shellcheck shell=bash
 
-# The only supported upgrade. --release sets release, and --yes sets confirmed.
+# The only supported upgrade. --release sets release, --yes sets confirmed, and --other-backup sets
+# has_other_backup.
 readonly old_release=bookworm new_release=trixie
-release='' confirmed=no
+release='' confirmed=no has_other_backup=no
 
 package_sources=/etc/apt os_release=/usr/lib/os-release
 
@@ -22,6 +23,7 @@ upgrade_release() {
     if has_stopped_halfway; then
       install_release
     elif is_left_behind; then
+      # No backup is required, because only the upgrade can bring this node back.
       prepare_release
       install_release
     fi
@@ -38,6 +40,7 @@ upgrade_release() {
     fi
     if has_old_release && ! has_turn; then
       require_service
+      require_backup
       prepare_release
     fi
   fi
@@ -77,6 +80,7 @@ require_same_release() {
 
 # check_release_options ACTION
 check_release_options() {
+  [ $has_other_backup = no ] || [ -n "$release" ] || bad_setting '--other-backup is only for upgrade --release; omit it'
   case $1,$release,$confirmed in
   upgrade,$new_release,* | *,,no) ;;
   upgrade,,yes) bad_setting '--yes is only for upgrade --release; omit it' ;;

@@ -21,7 +21,6 @@ require_service() {
 
 # prepare_release checks this node, downloads the packages, and explains when there is no way back.
 prepare_release() {
-  [ ${#upgraded[@]} -gt 0 ] || require_backup
   download_release
   explain_way_back
   [ "$confirmed" = yes ] || die 'nothing is changed yet; to upgrade %s, add --yes' "$node"
@@ -69,13 +68,14 @@ require_cache() {
     $((rate / 1024)) $((size >> 20)) "$remedy"
 }
 
+# require_backup runs on each node, because the upgrade of a later node ends the way back.
 require_backup() {
-  local output
-  if ! command -v holdfast-backup >/dev/null 2>&1; then
-    say "holdfast-backup is not installed, so make sure that you have a backup of another kind that you can restore"
-  elif ! output=$(holdfast-backup status 2>&1); then
-    die 'there is no new proven backup; run holdfast-backup run. holdfast-backup status reports: %s' "$(tail -n 1 <<<"$output")"
-  fi
+  local output alternative='If you have a new backup of another tool, and have tested its restore, add --other-backup'
+  [ "$has_other_backup" = no ] || return 0
+  command -v holdfast-backup >/dev/null 2>&1 ||
+    die 'the upgrade requires a proven backup, but holdfast-backup is not installed on %s; set it up, and make a backup. %s' "$node" "$alternative"
+  output=$(holdfast-backup status 2>&1) ||
+    die 'there is no new proven backup; run holdfast-backup run --here. %s. holdfast-backup status reports: %s' "$alternative" "$(tail -n 1 <<<"$output")"
 }
 
 # require_space OUTPUT compares the free space with the size that apt-get has printed. Python needs
