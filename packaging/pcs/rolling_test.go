@@ -45,7 +45,7 @@ crm_attribute() {
   [ "$1" != --node ] || subject=$2.
   while [ "$1" != --name ]; do shift; done
   case $3 in
-  --query) show "$subject$2" || return 105 ;;
+  --query) show "$subject$2" || { [ "${5:-}" = --default ] && echo "$6"; } || return 105 ;;
   --update) echo "$4" >"$cluster/$subject$2" ;;
   --delete) rm -f "$cluster/$subject$2" ;;
   esac
@@ -80,6 +80,7 @@ all_resources_run() {
   for file in "$cluster"/*.standby "$cluster/broken"; do [ ! -e "$file" ] || { reason="$file exists"; return 1; }; done
 }
 cluster_is_ready() { all_resources_run; }
+read_server_state() { show "$node.state" || echo 1 0; }
 require_same_release() { :; }
 needed() { [ ! -e "$cluster/$node.new" ]; }
 install() {
@@ -262,4 +263,53 @@ func TestSecondChangeOnTheSameDay(t *testing.T) {
 		t.Errorf("db2 has finished the change:\n%s", out)
 	}
 	checkLog(t, cluster, "", true)
+}
+
+// rollingNodeWith returns rollingNode with commands that run before the change.
+func rollingNodeWith(commands string) string {
+	return strings.Replace(rollingNode, `rolling_change "${4`, commands+"\n"+`rolling_change "${4`, 1)
+}
+
+func TestRollingChangeStopsAtAReadOnlyServer(t *testing.T) {
+	t.Parallel()
+	cluster := rollingCluster(t)
+	touch(t, cluster, "db2.state", "1 1")
+	if out, err := runRollingChange(t, "db2", cluster, 0); err == nil || !strings.HasSuffix(out, "run: holdfast-cluster upgrade --allow-read-only\n") {
+		t.Errorf("db2: %v\n%s", err, out)
+	}
+	if out, err := runRollingChange(t, "db3", cluster, 0); err == nil || !strings.HasPrefix(out, "db2 has not finished") {
+		t.Errorf("db3: %v\n%s", err, out)
+	}
+	if out, err := run(t, rollingNodeWith("allows_read_only=yes"), "db2", cluster, 0); err != nil {
+		t.Errorf("db2 with --allow-read-only: %v\n%s", err, out)
+	}
+	checkLog(t, cluster, "db2 standby, db2 install, db2 unstandby", false)
+}
+
+// In each case, a file describes a problem of a promoted server. The problem ends when db2 has waited once.
+func TestRollingChangeWaitsUntilServersCanServe(t *testing.T) {
+	t.Parallel()
+	const (
+		change = "db2 standby, db2 install, db2 unstandby"
+		after  = change + ", db2 waits with turn=db2"
+		before = "db2 waits with turn=, " + change
+	)
+	for _, test := range []struct{ name, file, text, commands, reason, log string }{
+		{"donor", "db2.state", "0 0", "", "the server of db2 is not synced", after},
+		{"read-only donor", "db2.state", "0 1", "allows_read_only=yes", "the server of db2 is not synced", after},
+		{"no login", "refused", "", "read_server_state() { ! show refused && echo 1 0; }", "root cannot read the status", after},
+		{"full disk", "db2.galera-unfit-for-reading", "true", "", "the server of db2 cannot serve clients", after},
+		{"full disk of a peer", "db3.galera-unfit-for-reading", "true", "is_promoted() { :; }", "the server of db3 cannot serve clients", before},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			t.Parallel()
+			cluster := rollingCluster(t)
+			touch(t, cluster, test.file, test.text)
+			script := rollingNodeWith(`sleep() { log "waits with turn=$(show holdfast-turn)"; rm "$cluster/` + test.file + `"; }; ` + test.commands)
+			if out, err := run(t, script, "db2", cluster, 0); err != nil || !strings.Contains(out, "waiting: "+test.reason) {
+				t.Errorf("%v\n%s\nwant a wait, because %s", err, out, test.reason)
+			}
+			checkLog(t, cluster, test.log, false)
+		})
+	}
 }

@@ -20,6 +20,7 @@ func operationCases() []routineCase {
 	return []routineCase{
 		{name: "rolling-upgrade", expected: "the nodes are upgraded one after another, the one with the floating IP last, and open transactions can commit", run: testRollingUpgrade},
 		{name: "rolling-restart", expected: "the servers restart with new options one after another, the one with the floating IP last, and open transactions can commit", run: testRollingRestart},
+		{name: "rolling-restart-degraded", expected: "a node keeps the turn while its server is read-only, desynced or unfit, also if root has a password", run: testDegradedRestart},
 		{name: "interrupted-upgrade", expected: "an upgrade finishes after apt has failed, was killed several times, or has unpacked a package only in part", run: testInterruptedUpgrade},
 		{name: "check-findings", expected: "check finds problems that pcs status does not show", run: testCheckFindings},
 		{name: "handbook", expected: "the commands of the handbook have the described effects", run: testHandbook},

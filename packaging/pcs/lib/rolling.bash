@@ -10,6 +10,9 @@ readonly turn_limit=14400 stop_limit=300 join_limit=120
 # This node, and the action of holdfast-cluster that runs, such as upgrade.
 node=$(uname -n) task=''
 
+# --allow-read-only sets it.
+allows_read_only=no
+
 # rolling_change ACTION IS_NEEDED CHANGE: waits for the turn of this node, and runs the function
 # CHANGE while the node is in standby. It does nothing if the function IS_NEEDED fails. After an
 # interruption it goes on where it stopped, because the turn and the standby are in the CIB.
@@ -29,9 +32,55 @@ rolling_change() {
       "$change"
       change "$node is back from standby" pcs node unstandby "$node"
     fi
-    [ "$dry_run" = yes ] || wait_until_ready "${setting[PROMOTE_TIMEOUT]}"
+    [ "$dry_run" = yes ] || wait_until_serving
   fi
   finish
+}
+
+# wait_until_serving: Pacemaker also promotes a server that is desynced or read-only, or whose disk is full.
+wait_until_serving() {
+  wait_until_ready "${setting[PROMOTE_TIMEOUT]}"
+  wait_until "${setting[PROMOTE_TIMEOUT]}" "the server of $node to serve clients" can_serve
+}
+
+# can_serve queries the server, because the agent counts neither a desynced nor a read-only server as
+# unfit. It ends the script if the server is read-only, because only the operator can change that.
+can_serve() {
+  local state is_synced is_read_only
+  reason="root cannot read the status of the server of $node; to see the reason, run: mariadb --execute=\"SHOW STATUS\". If root needs a password, write it into /root/.my.cnf"
+  state=$(read_server_state) || return 1
+  read -r is_synced is_read_only <<<"$state"
+  reason="the server of $node is not synced; if no backup or state transfer runs there, set wsrep_desync=OFF"
+  [ "$is_synced" = 1 ] && is_fit "$node" || return 1
+  [ "$is_read_only" = 0 ] || [ $allows_read_only = yes ] ||
+    die 'the server of %s is read-only; remove read_only from its option files, run mariadb --execute="SET GLOBAL read_only=0", and run holdfast-cluster %s on %s again. If the server is read-only on purpose, run: holdfast-cluster %s --allow-read-only' \
+      "$node" "$task" "$node" "$task"
+}
+
+# read_server_state prints whether the server is synced, and whether it is read-only, each as 0 or 1.
+# Without the subquery, MariaDB 10.11 returns 0 for the variable although it is 1.
+read_server_state() {
+  run_sql "SELECT (SELECT COUNT(*) = 2 FROM information_schema.GLOBAL_STATUS
+    WHERE (VARIABLE_NAME, VARIABLE_VALUE) IN (('WSREP_LOCAL_STATE_COMMENT', 'Synced'), ('WSREP_READY', 'ON'))), @@GLOBAL.read_only" 2>/dev/null | tail -n 1
+}
+
+# is_fit NODE: the agent sets galera-unfit-for-reading together with galera-unfit, and also for a server
+# that lags behind. It updates both at the promotion, and then every second.
+is_fit() {
+  local is_unfit
+  reason='Pacemaker does not answer'
+  is_unfit=$(transient_attribute "$1" galera-unfit-for-reading false) || return 1
+  [ "$is_unfit" = true ] || return 0
+  reason="the server of $1 cannot serve clients ($(transient_attribute "$1" galera-state 'see pcs status'))"
+  return 1
+}
+
+# peers_are_fit ignores a server that is not promoted, because enter_standby then ends with an error.
+peers_are_fit() {
+  local peer
+  for peer in "${nodes[@]}"; do
+    [ "$peer" = "$node" ] || is_fit "$peer" || ! is_promoted "$peer" || return 1
+  done
 }
 
 # require_member ends the script if this machine is not a running node of the cluster.
@@ -135,6 +184,8 @@ take_turn() {
     reason="$node has the floating IP, so it must be the last node; run holdfast-cluster $task on $others"
     return 1
   fi
+  # This node waits without the turn, because a restart of the peer may be the remedy.
+  peers_are_fit || return 1
   reason='another node has started'
   "${create_turn[@]}" "$(turn_element)" >/dev/null 2>&1
 }

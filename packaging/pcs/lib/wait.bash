@@ -94,6 +94,9 @@ node_is() {
 # node_attribute NODE NAME: fails if the node has no such attribute.
 node_attribute() { crm_attribute --node "$1" --name "$2" --query --quiet 2>/dev/null; }
 
+# transient_attribute NODE NAME DEFAULT: fails if Pacemaker does not answer.
+transient_attribute() { crm_attribute --node "$1" --lifetime reboot --name "$2" --query --quiet --default "$3" 2>/dev/null; }
+
 joined() { reason="$1 is offline"; node_is "$1" online; }
 
 # all_online: every node is online, and the cluster has a designated coordinator (DC). Before that,
