@@ -81,6 +81,7 @@ func (f *fixture) backUpDuringWrites(t *testing.T, node string, w *orderWriter) 
 	if w.lastSent() <= last+1 {
 		t.Fatal("no row was written during the backup")
 	}
+	f.checkBackups(t, node, "full", "incremental")
 }
 
 // checkOrders fails the test if shop.orders on any node lacks a row of present, or has a row of absent.

@@ -3,7 +3,6 @@
 package cluster
 
 import (
-	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
@@ -20,107 +19,10 @@ func backupCases() []routineCase {
 		{name: "backup-under-load", expected: "no write takes half a second longer during a backup", ownCluster: true, run: testBackupUnderLoad},
 		{name: "backup-dropped-table", expected: "a dropped table returns with all rows from before the chosen point, and no later ones", run: testDroppedTable},
 		{name: "backup-failures", expected: "a failed backup ends with one sentence, and no earlier backup is lost", run: testFailedBackups},
-		{name: "backup-node", expected: "a restored node receives only the writes since the backup", run: testRestoredNode},
+		{name: "backup-node", expected: "the units back up a node without the floating IP, and a restored node receives only the writes since the backup", run: testRestoredNode},
 		{name: "backup-cluster", expected: "the whole cluster returns to a point in time, and undo brings the later data back", ownCluster: true, run: testRestoredCluster},
 		{name: "backup-lost-cluster", expected: "a new cluster gets all data of the lost one from the store", ownCluster: true, run: testLostCluster},
 	}
-}
-
-const (
-	backupSettings = "/etc/holdfast/backup.conf"
-	backupStore    = "/srv/backups"
-	backupGuide    = "backups.md"
-	// guideTransaction is the transaction in the examples of the guide.
-	guideTransaction = "0-1-4711"
-)
-
-// installBackup installs holdfast-backup on a node, without its timers.
-func (f *fixture) installBackup(t *testing.T, node string) {
-	t.Helper()
-	if err := f.Install(t.Context(), node, f.findPackage(t, "holdfast-backup")); err != nil {
-		t.Fatal(err)
-	}
-	f.run(t, node, "systemctl", "disable", "--now", "holdfast-backup.timer", "holdfast-backup-logs.timer")
-}
-
-// configureBackup writes the settings of holdfast-backup on a node.
-func (f *fixture) configureBackup(t *testing.T, node string) {
-	t.Helper()
-	f.run(t, node, "sh", "-ec", `umask 077; mkdir -p /etc/holdfast; echo lab-only > /etc/holdfast/backup.password
-		printf 'RESTIC_REPOSITORY=%s\nRESTIC_PASSWORD_FILE=/etc/holdfast/backup.password\n' "$1" > `+backupSettings, "sh", backupStore)
-}
-
-// runBackupCommand runs holdfast-backup on a node, and returns its output. If it fails, the test
-// ends.
-func (f *fixture) runBackupCommand(t *testing.T, node string, args ...string) string {
-	t.Helper()
-	out := f.runWithTimeout(t, 4*defaultTimeout, node, append([]string{"holdfast-backup"}, args...)...)
-	t.Logf("holdfast-backup %s:\n%s", strings.Join(args, " "), out)
-	return out
-}
-
-// runBackupGuide runs the command of the guide backups.md that begins with a text, and returns its
-// output. replacements are pairs: a word in the guide, and that of this test. If the command fails,
-// the test ends.
-func (f *fixture) runBackupGuide(t *testing.T, node, begin string, replacements ...string) string {
-	t.Helper()
-	for line := range strings.Lines(findCommands(t, backupGuide, begin)) {
-		if strings.HasPrefix(line, begin) {
-			command := strings.NewReplacer(replacements...).Replace(line)
-			out := f.runWithTimeout(t, 4*defaultTimeout, node, "sh", "-ec", command)
-			t.Logf("%s%s", command, out)
-			return out
-		}
-	}
-	t.Fatalf("%s has no command that begins with %s; change this test with the guide", backupGuide, begin)
-	return ""
-}
-
-// prepareBackups sets up binary logs on all nodes, and a store on a node without the floating IP.
-// It makes the first backup, and returns the node.
-func (f *fixture) prepareBackups(t *testing.T) (node string) {
-	t.Helper()
-	const option = "/etc/mysql/mariadb.conf.d/80-binary-logs.cnf"
-	for _, n := range lab.NodeNames() {
-		f.installBackup(t, n)
-		// The commands of the guide create the file. With the package, an upgrade to Debian 13 requires a backup.
-		f.changeNode(t, n, "true", "rm -rf "+option+" /var/lib/mysql-binlog; dpkg --purge holdfast-backup")
-	}
-	if err := f.runOnAllNodes(t.Context(), "sh", "-ec", findCommands(t, backupGuide, "80-binary-logs.cnf")); err != nil {
-		t.Fatal(err)
-	}
-	f.waitHealthy(t, "db1")
-	f.waitSynced(t)
-	_, others := f.holder(t) // after the restarts, which move the floating IP
-	node = others[0]
-	f.configureBackup(t, node)
-	f.run(t, node, "rm", "-rf", backupStore)
-	f.runBackupGuide(t, node, "holdfast-backup init")
-	f.runBackupGuide(t, node, "holdfast-backup run --here")
-	if proven := f.provenBackups(t, node); len(proven) != 1 {
-		t.Fatalf("the store has the proven backups %v, want one", proven)
-	}
-	return node
-}
-
-// provenBackups returns the IDs of the proven backups in the store, the oldest first.
-func (f *fixture) provenBackups(t *testing.T, node string) []string {
-	t.Helper()
-	var all []struct {
-		ID     string
-		Proven bool
-	}
-	list := f.runBackupCommand(t, node, "list", "--output", "json")
-	if err := json.Unmarshal([]byte(list), &all); err != nil {
-		t.Fatal(err)
-	}
-	var proven []string
-	for _, b := range all {
-		if b.Proven {
-			proven = append(proven, b.ID)
-		}
-	}
-	return proven
 }
 
 // testBackupUnderLoad compares the slowest write during a full and an incremental backup with the
@@ -143,9 +45,7 @@ func testBackupUnderLoad(t *testing.T, f *fixture) {
 			t.Errorf("with %s, a write took %v, but only %v without a backup", kind, slowest, usual)
 		}
 	}
-	if proven := f.provenBackups(t, node); len(proven) != 3 {
-		t.Errorf("the store has the proven backups %v, want three", proven)
-	}
+	f.checkBackups(t, node, "full", "full", "incremental")
 }
 
 // fillOrders writes a row into shop.orders ten times a second for eight seconds, each in its own
@@ -266,10 +166,27 @@ func (f *fixture) checkOldData(t *testing.T, node string) {
 	}
 }
 
+// backUpWithUnits starts the units of the timers while a backup is due. The node with the floating IP must
+// make no backup. backUpWithUnits returns another node, which must make one, and archive its binary logs.
+func (f *fixture) backUpWithUnits(t *testing.T) (node string) {
+	t.Helper()
+	holder, others := f.holder(t)
+	node = others[0]
+	for _, n := range []string{holder, node} {
+		f.createStore(t, n)
+		f.runWithTimeout(t, 4*defaultTimeout, n, "systemctl", "start", "holdfast-backup.service")
+	}
+	f.checkBackups(t, holder)
+	f.checkBackups(t, node, "full")
+	f.checkLogsUnit(t, node)
+	return node
+}
+
 // testRestoredNode restores the data of one node while clients write. The node must rejoin with IST
 // and keep its old data.
 func testRestoredNode(t *testing.T, f *fixture) {
-	node := f.prepareBackups(t)
+	f.installBackupWithLogs(t)
+	node := f.backUpWithUnits(t)
 	f.runBackupCommand(t, node, "restore", "node", "--yes")
 	f.waitHealthy(t, "db1")
 	f.waitSynced(t)
@@ -356,12 +273,9 @@ func testLostCluster(t *testing.T, f *fixture) {
 	acknowledged := orders.rowsAfter(t, 0)
 	f.runBackupCommand(t, node, "logs")
 	orders.stop()
-	store, err := f.Exec(t.Context(), node, "tar", "-C", backupStore, "-cf", "-", ".")
-	if err != nil {
-		t.Fatal(err)
-	}
+	store := f.readStore(t, node)
 	// A copy, as of replaceLab, would have the same UUID as the lost cluster.
-	err = f.startNodes(t.Context())
+	err := f.startNodes(t.Context())
 	if err == nil {
 		err = f.createCluster(t.Context(), testWriter{t})
 	}
@@ -369,10 +283,7 @@ func testLostCluster(t *testing.T, f *fixture) {
 		t.Fatal(err)
 	}
 	f.installBackup(t, "db1")
-	f.configureBackup(t, "db1")
-	if out, err := f.ExecInput(t.Context(), "db1", strings.NewReader(store), "sh", "-ec", "mkdir -p $0; tar -C $0 -xf -", backupStore); err != nil {
-		t.Fatalf("%v\n%s", err, out)
-	}
+	f.writeStore(t, "db1", store)
 	proven := f.provenBackups(t, "db1")
 	f.runBackupGuide(t, "db1", "holdfast-backup restore cluster --backup", "20261220T010000Z-db2", proven[len(proven)-1])
 	f.replaceOtherData(t, "db1")
