@@ -19,7 +19,7 @@ import (
 // releaseCases upgrade a cluster from Debian 12 to Debian 13 while chaos writes.
 func releaseCases() []routineCase {
 	return []routineCase{
-		{name: "release-upgrade", expected: "all nodes get Debian 13, and clients are interrupted only by one planned move", ownCluster: true, run: duringWrites(testReleaseUpgrade)},
+		{name: "release-upgrade", expected: "after a backup, all nodes get Debian 13 with only one planned move, and backups still work", ownCluster: true, run: testReleaseUpgrade},
 		{name: "release-upgrade-power-cut", expected: "the upgrade of a node finishes after a power cut while apt installs packages", ownCluster: true, run: duringWrites(testReleaseUpgradePowerCut)},
 		{name: "release-upgrade-power-cut-all", expected: "the upgrade finishes after a power cut of all nodes with Debian 12 and 13", ownCluster: true, run: duringWrites(testReleaseUpgradePowerCutAll)},
 	}
@@ -191,8 +191,56 @@ func (f *fixture) finishReleaseUpgrade(t *testing.T) {
 	f.checkNoFailedActions(t)
 }
 
-// testReleaseUpgrade upgrades one node after another.
-func testReleaseUpgrade(t *testing.T, f *fixture, nodes []string) {
+// testReleaseUpgrade upgrades a cluster with holdfast-backup and binary logs.
+func testReleaseUpgrade(t *testing.T, f *fixture) {
+	f.installBackupWithLogs(t)
+	duringWrites(func(t *testing.T, f *fixture, nodes []string) {
+		f.backUpBeforeRelease(t, nodes)
+		f.upgradeAllNodes(t, nodes)
+		f.backUpAfterRelease(t, nodes)
+	})(t, f)
+}
+
+// backUpBeforeRelease makes the backup without which the upgrade must not begin. The other nodes get a copy
+// of the store, because the nodes share no file system.
+func (f *fixture) backUpBeforeRelease(t *testing.T, nodes []string) {
+	t.Helper()
+	f.createStore(t, nodes[0])
+	f.checkError(t, nodes[0], "there is no new proven backup", "sh", "-c", releaseUpgrade+" --yes")
+	f.runBackupCommand(t, nodes[0], "run", "--here")
+	store := f.readStore(t, nodes[0])
+	for _, node := range nodes[1:] {
+		f.writeStore(t, node, store)
+	}
+}
+
+// backUpAfterRelease makes a backup with Debian 13, and restores a later table from the binary logs. The
+// GTIDs of the nodes must still agree.
+func (f *fixture) backUpAfterRelease(t *testing.T, nodes []string) {
+	t.Helper()
+	node := nodes[0]
+	f.runBackupCommand(t, node, "run", "--now", "--here")
+	f.checkBackups(t, node, "full", "full")
+	f.fillOrders(t)
+	const readChecksum = "SET wsrep_sync_wait=15; CHECKSUM TABLE shop.orders"
+	checksum := f.runSQL(t, node, readChecksum)
+	f.runSQL(t, node, "DROP TABLE shop.orders")
+	f.checkLogsUnit(t, node)
+	transaction := f.findTransaction(t, node, "drop table shop.orders")
+	f.runBackupCommand(t, node, "restore", "table", "shop.orders", "--before", transaction)
+	for _, n := range nodes {
+		if got := f.runSQL(t, n, readChecksum); got != checksum {
+			t.Errorf("%s has the checksum %s, but the dropped table had %s", n, got, checksum)
+		}
+		if got := f.findTransaction(t, n, "drop table shop.orders"); got != transaction {
+			t.Errorf("the same statement has the GTID %s on %s, but %s on %s", got, n, transaction, node)
+		}
+	}
+}
+
+// upgradeAllNodes upgrades one node after another.
+func (f *fixture) upgradeAllNodes(t *testing.T, nodes []string) {
+	t.Helper()
 	begin := time.Now()
 	f.checkError(t, nodes[2], "it must be the last node", "sh", "-c", releaseUpgrade+" --yes")
 	f.checkError(t, nodes[0], "to upgrade "+nodes[0]+", add --yes", "sh", "-c", releaseUpgrade)
