@@ -85,9 +85,8 @@ func startHAProxy(t *testing.T, f *fixture) <-chan logLine {
 	return log
 }
 
-// waitLogLine reads the log of HAProxy until a line contains a text, and returns when that line was
-// written.
-func waitLogLine(t *testing.T, log <-chan logLine, text string) time.Time {
+// waitLogLine reads the log of HAProxy until a line contains a text, and returns that line.
+func waitLogLine(t *testing.T, log <-chan logLine, text string) logLine {
 	t.Helper()
 	timeout := time.After(defaultTimeout)
 	for {
@@ -98,7 +97,7 @@ func waitLogLine(t *testing.T, log <-chan logLine, text string) time.Time {
 			}
 			t.Log(line.text)
 			if strings.Contains(line.text, text) {
-				return line.at
+				return line
 			}
 		case <-timeout:
 			t.Fatalf("HAProxy did not log %q", text)
@@ -107,10 +106,11 @@ func waitLogLine(t *testing.T, log <-chan logLine, text string) time.Time {
 }
 
 // measureReactionToKill kills the server that gets the writes of HAProxy several times, and logs and
-// publishes after which time HAProxy stops using it.
+// publishes after which time HAProxy stops using it. The agent check must be the reason.
 func (f *fixture) measureReactionToKill(t *testing.T, log <-chan logLine) {
 	t.Helper()
 	var reactions []time.Duration
+	agentReports := 0
 	for range 7 {
 		// crmbridge delays the answer to a check until the state changes, for at most two seconds,
 		// but only if the node has been ready for five seconds.
@@ -120,11 +120,19 @@ func (f *fixture) measureReactionToKill(t *testing.T, log <-chan logLine) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		reactions = append(reactions, waitLogLine(t, log, "Server writes/db1 is DOWN").Sub(time.Unix(0, at)))
+		down := waitLogLine(t, log, "Server writes/db1 is DOWN")
+		if strings.Contains(down.text, "via agent") {
+			agentReports++
+		}
+		reactions = append(reactions, down.at.Sub(time.Unix(0, at)))
 		waitLogLine(t, log, "Server writes/db1 is UP")
 		f.run(t, "db1", "pcs", "resource", "cleanup")
 		f.waitHealthy(t, "db1")
 		f.waitSynced(t)
+	}
+	// On a busy machine, the TCP check can sometimes be the first.
+	if agentReports <= len(reactions)/2 {
+		t.Fatalf("the agent check reported only %d of %d kills, and HAProxy's TCP check the others", agentReports, len(reactions))
 	}
 	slices.Sort(reactions)
 	figure := fmt.Sprintf("HAProxy stopped using a killed server after %d ms (median of %d kills, at most %d ms).\n",
