@@ -117,6 +117,7 @@ func TestEncryptionOptionsOfOtherFiles(t *testing.T) {
 		{"only replication", "gcache.size=1G; socket.ssl_key=/etc/ssl/db.key", "", "other", "encrypt=4"},
 		{"only state transfers", "", "encrypt=3\ntkey=/etc/ssl/db.key", "other", "socket.ssl_key"},
 		{"both", "socket.ssl_key=/etc/ssl/db.key", "encrypt=3\ntkey=/etc/ssl/db.key", "other", ""},
+		{"state transfers disabled by a later file", "socket.ssl_key=/etc/ssl/db.key", "encrypt=3\ntkey=/etc/ssl/db.key\nencrypt=0", "other", "encrypt=4"},
 		{"disabled", "", "encrypt=0", "other", "socket.ssl_key"},
 	} {
 		got := withOptions(t, optionFiles{"60-galera.cnf": "wsrep_provider_options=" + test.galera}, `. lib/encryption.bash

@@ -128,6 +128,7 @@ check_server() {
   check_listening
   check_node_name "$1"
   check_provider_options
+  check_provider_values
   check_mounts
   check_parameters
   check_durability
@@ -171,6 +172,17 @@ check_provider_options() {
   done < <(split_options "$(own_provider_options)")
   [ -z "$missing" ] ||
     report_problem server "wsrep_provider_options in $(file_with wsrep_provider_options) overrides that of ${option_file##*/}, but lacks$missing; run holdfast-cluster prepare, which copies all options to ${option_file##*/}, and then remove wsrep_provider_options from the other file"
+}
+
+# gcs.fc_limit has no setting, so another file may change it. check_tls_options checks the switches of TLS.
+check_provider_values() {
+  local name own value
+  while IFS='=' read -r name own; do
+    case $name in gcs.fc_limit | socket.ssl | socket.dynamic) continue ;; esac
+    value=$(provider_value "$name" "${variable[wsrep_provider_options]:-}") || continue
+    [ "$value" = "$own" ] ||
+      report_problem server "$name=$value in wsrep_provider_options of $(file_with wsrep_provider_options) overrides the value $own of ${option_file##*/}; run holdfast-cluster prepare, and then remove wsrep_provider_options from the other file. To change gcache.size or an evs timeout, set GCACHE_SIZE or SUSPECT_TIMEOUT in the settings"
+  done < <(split_options "$(own_provider_options)")
 }
 
 # If the volume is not mounted, the server would create new data in the empty directory below it.

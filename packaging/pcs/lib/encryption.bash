@@ -220,9 +220,12 @@ galera_options() {
 }
 
 # other_certificates prints NAME=VALUE for each encryption option that holdfast-cluster has not set.
+# If our file encrypts state transfers, encrypt=0 in another file must not remove our certificates from it.
 other_certificates() {
+  local mode=4
+  ! grep -qs '^encrypt = 4$' "$option_file" || mode='.*'
   galera_options | grep -E '^(socket\.ssl_(key|cert|ca)|tkey|tcert|tca|tcapath|encrypt)=' |
-    grep -vxE "[a-z_.]+=$certificate|encrypt=4" | sort -u
+    grep -vxE "[a-z_.]+=$certificate|encrypt=$mode" | sort -u
 }
 
 # transfer_options prints NAME=VALUE for each option for state transfers.
@@ -267,17 +270,48 @@ check_encryption() {
       report_ok encryption "the servers do not encrypt the replication; to change that, run holdfast-cluster encrypt on every node"
     fi
     ;;
-  other) check_other_encryption ;;
-  yes) ! active pacemaker.service || check_certificate ;;
+  other)
+    check_tls_options
+    check_other_encryption
+    ;;
+  yes)
+    check_tls_options
+    check_transfer_mode
+    ! active pacemaker.service || check_certificate
+    ;;
   *) report_problem encryption "holdfast-cluster encrypt has not finished; run holdfast-cluster encrypt on every node" ;;
   esac
+}
+
+# check_tls_options finds options that disable TLS although the server has certificates.
+check_tls_options() {
+  local options value file=$option_file
+  options=$(effective_option wsrep_provider_options)
+  [ "$options" = "$(own_provider_options)" ] || file=$(file_with wsrep_provider_options)
+  if value=$(provider_value socket.ssl "$options") && is_off "$value"; then
+    report_problem encryption "socket.ssl=$value in wsrep_provider_options of $file disables the encryption of the replication; remove socket.ssl from all option files"
+  fi
+  if value=$(provider_value socket.dynamic "$options") && ! is_off "$value"; then
+    report_problem encryption "socket.dynamic=$value in wsrep_provider_options of $file lets a server without a certificate join; change it to socket.dynamic=no in all option files"
+  fi
+  value=$(effective_option sst.ssl_mode)
+  [ "$(effective_option wsrep_sst_method) ${value^^}" != 'rsync DISABLED' ] ||
+    report_problem encryption "ssl-mode=$value in the section [sst] of $(file_with sst.ssl_mode) disables the encryption of state transfers; remove the option"
+}
+
+check_transfer_mode() {
+  local mode
+  mode=$(effective_option sst.encrypt)
+  [ "$mode" = "$(effective_option sst.encrypt "$option_file")" ] || [ ! -e "$option_file" ] ||
+    report_problem encryption "encrypt=$mode in the section [sst] of $(file_with sst.encrypt) overrides encrypt=4 of ${option_file##*/}, so state transfers can fail or be unencrypted; remove the option"
 }
 
 # If another option file sets certificates, holdfast-cluster sets no option for encryption. Then
 # that file must encrypt both the replication and the state transfers.
 check_other_encryption() {
   local options used
-  options=$(galera_options)
+  # Of the options for state transfers, only the last value counts.
+  options=$(galera_options | tac | awk -F = '/^socket\./ || !seen[$1]++')
   used=$(other_certificates | paste -sd ' ')
   if ! grep -q '^socket\.ssl_key=' <<<"$options"; then
     report_problem encryption "the replication is not encrypted, because $(file_with_option "$used") sets $used, but lacks socket.ssl_key in wsrep_provider_options; add socket.ssl_key there"

@@ -65,6 +65,16 @@ split_options() {
   tr ';' '\n' <<<"$1" | sed -E 's/^[[:space:]]+//; s/[[:space:]]+$//; s/[[:space:]]*=[[:space:]]*/=/; /=/!d'
 }
 
+# provider_value NAME TEXT: prints the last value of an option in a value of wsrep_provider_options, and
+# fails if there is none.
+provider_value() {
+  local options
+  options=$(split_options "$2" | grep "^$1=") && printf '%s\n' "${options##*"$1="}"
+}
+
+# is_off VALUE: whether Galera reads the value as false.
+is_off() { [[ ${1,,} =~ ^(0|no|off|false)$ ]]; }
+
 # own_provider_options: prints the wsrep_provider_options of our file.
 own_provider_options() {
   [ ! -e "$option_file" ] || effective_option wsrep_provider_options "$option_file"
@@ -85,6 +95,8 @@ other_provider_options() {
 kept_provider_options() {
   local option name
   local -A seen=()
+  # socket.ssl=no would disable the encryption that the template enables.
+  [[ $1 != *socket.ssl_key=* ]] || seen[socket.ssl]=yes
   while IFS= read -r option; do
     name=${option%%=*}
     [[ $1 != *[\"\ ]"$name="* && -z ${seen[$name]:-} ]] || continue
@@ -142,13 +154,16 @@ overridden_options() {
 
 # hidden_provider_options: the same as hidden_options, for the options in wsrep_provider_options.
 hidden_provider_options() {
-  local option ours own file
+  local option name ours own file
   ours=$(own_provider_options)
   [ "$(effective_option wsrep_provider_options)" = "$ours" ] || return 0
   ours=$(split_options "$ours")
   file=$(file_with wsrep_provider_options)
   split_options "$(other_provider_options)" | while IFS= read -r option; do
-    own=$(grep -F -m 1 -- "${option%%=*}=" <<<"$ours") || continue
+    name=${option%%=*}
+    # A key enables TLS, unless our file has socket.ssl itself.
+    if [[ $name = socket.ssl && $ours != *socket.ssl=* ]] && is_off "${option#*=}"; then name=socket.ssl_key; fi
+    own=$(grep -F -m 1 -- "$name=" <<<"$ours") || continue
     [ "$own" = "$option" ] ||
       printf '%s in wsrep_provider_options of %s has no effect, because %s has %s; remove the option from %s. To change gcache.size or an evs timeout, set GCACHE_SIZE or SUSPECT_TIMEOUT in the settings\n' \
         "$option" "$file" "${option_file##*/}" "$own" "$file"
