@@ -54,8 +54,9 @@ resolve_variables() {
     [ "$value" != '(No default value)' ] || value=''
     variable[${name//-/_}]=$value
   done < <(
+    # Even with --help, the program would overwrite the status file of a running server.
     # shellcheck disable=SC2086 # the unit also splits them
-    as_server mariadbd $options --verbose --help --user=mysql | sed '1,/^-----/d; /^$/,$d'
+    as_server mariadbd $options --loose-wsrep-status-file= --verbose --help --user=mysql | sed '1,/^-----/d; /^$/,$d'
   )
   [ -n "${variable[datadir]:-}" ]
 }
