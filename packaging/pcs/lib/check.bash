@@ -165,13 +165,13 @@ check_node_name() {
 
 # A file that is read later may set wsrep_provider_options again, but must repeat all our options.
 check_provider_options() {
-  local option effective missing=''
+  local option effective absent=''
   effective=$'\n'$(split_options "${variable[wsrep_provider_options]:-}")
   while IFS= read -r option; do
-    [[ $effective == *$'\n'"${option%%=*}="* ]] || missing+=" ${option%%=*}"
+    [[ $effective == *$'\n'"${option%%=*}="* ]] || absent+=" ${option%%=*}"
   done < <(split_options "$(own_provider_options)")
-  [ -z "$missing" ] ||
-    report_problem server "wsrep_provider_options in $(file_with wsrep_provider_options) overrides that of ${option_file##*/}, but lacks$missing; run holdfast-cluster prepare, which copies all options to ${option_file##*/}, and then remove wsrep_provider_options from the other file"
+  [ -z "$absent" ] ||
+    report_problem server "wsrep_provider_options in $(file_with wsrep_provider_options) overrides that of ${option_file##*/}, but lacks$absent; run holdfast-cluster prepare, which copies all options to ${option_file##*/}, and then remove wsrep_provider_options from the other file"
 }
 
 # gcs.fc_limit has no setting, so another file may change it. check_tls_options checks the switches of TLS.

@@ -72,6 +72,7 @@ check_automatic_upgrades() {
 
 # server_answers ADDRESS PORT: whether a server sends its greeting. It is not enough that the
 # connection is accepted, because the kernel also accepts it if the server hangs.
+# shellcheck disable=SC2016 # the inner shell expands them
 server_answers() { timeout 3 bash -c 'exec 3<>"/dev/tcp/$0/$1" && read -r -N 1 <&3' "$1" "$2" 2>/dev/null; }
 
 # server_version NODE: prints the first two numbers of a server's version, such as 10.11. For this node,
@@ -82,6 +83,7 @@ server_version() {
     as_server mariadbd --version
   else
     # The greeting of the server begins with its version.
+    # shellcheck disable=SC2016 # the inner shell expands them
     timeout 3 bash -c 'exec 3<>"/dev/tcp/$0/$1" && head -c 40 <&3' "${node_address[$1]}" "$(server_port)" 2>/dev/null
   fi | tr -cd '[:print:]\n' | sed -nE 's/^(.*[^0-9.])?([0-9]+\.[0-9]+)\.[0-9]+-MariaDB.*/\2/p' || true
 }

@@ -247,7 +247,7 @@ finished() {
   [ "$(node_attribute "$1" "$name")" = finished ] || return 1
   # Older versions of this script store no time.
   time=$(node_attribute "$1" "$name-time") || return 0
-  [ $((EPOCHSECONDS - time)) -lt $finished_limit ]
+  [ $((EPOCHSECONDS - time)) -lt "$finished_limit" ]
 }
 
 # delete_marks NODE deletes the attributes of a node that has finished this action.

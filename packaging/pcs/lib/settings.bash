@@ -60,6 +60,7 @@ distance() {
       ((row[j - 1] + 1 < least)) && least=$((row[j - 1] + 1))
       row[j]=$least
     done
+    # shellcheck disable=SC2190 # another function has an associative array of this name
     last=("${row[@]}")
   done
   printf '%s\n' "${last[${#b}]}"
@@ -70,7 +71,7 @@ remedy_for_unknown() {
   local key=$1 k d nearest='' least=4
   while read -r k; do
     d=$(distance "$key" "$k")
-    [ "$d" -ge $least ] || { least=$d nearest=$k; }
+    [ "$d" -ge "$least" ] || { least=$d nearest=$k; }
   done < <(printf '%s\n' "${required[@]}" "${!setting[@]}" | grep -v '^FENCE_OPTIONS_' | sort -u)
   if [ -n "$nearest" ]; then printf 'did you mean %s?\n' "$nearest"; else printf 'man holdfast-cluster lists all settings\n'; fi
 }
