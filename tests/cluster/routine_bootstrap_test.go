@@ -141,8 +141,7 @@ func testDamagedNode(t *testing.T, f *fixture) {
 // a failure.
 func (f *fixture) stopServersByHand(t *testing.T, nodes ...string) {
 	t.Helper()
-	f.run(t, "db1", "pcs", "property", "set", "maintenance-mode=true")
-	f.run(t, "db1", "crm_resource", "--wait", "--timeout=200s")
+	f.beginMaintenance(t)
 	f.waitNoArbitrator(t)
 	for _, node := range nodes {
 		f.run(t, node, "systemctl", "stop", "mariadb")

@@ -62,6 +62,7 @@ func taskCases() []routineCase {
 			f.waitHealthy(t, other)
 			f.checkServersNotRestarted(t, "after the end of the maintenance mode", before)
 		}},
+		{"maintenance-after-refresh", testMaintenanceAfterRefresh},
 		{"move-address", func(t *testing.T, f *fixture, _, other string) {
 			before := f.serverStartIDs(t)
 			f.moveFloatingIPTo(t, other)
@@ -216,8 +217,14 @@ func (f *fixture) waitControllerIdle(t *testing.T) {
 // would let Pacemaker restart the server after a change of a parameter.
 func (f *fixture) waitNoFailedProbe(t *testing.T) {
 	t.Helper()
-	waitUntil(t, defaultTimeout, "no probe as a failure", func(ctx context.Context) (string, bool) {
-		out, err := f.Exec(ctx, "db1", "cibadmin", "--query", "--xpath", "//lrm_rsc_op[@id='galera_last_failure_0']")
+	f.waitNoOperation(t, "@id='galera_last_failure_0'")
+}
+
+// waitNoOperation waits until no operation in the history of any node meets an XPath condition.
+func (f *fixture) waitNoOperation(t *testing.T, condition string) {
+	t.Helper()
+	waitUntil(t, defaultTimeout, "no operation with "+condition, func(ctx context.Context) (string, bool) {
+		out, err := f.Exec(ctx, "db1", "cibadmin", "--query", "--xpath", "//lrm_rsc_op["+condition+"]")
 		return out, err != nil && strings.Contains(out+err.Error(), "No such device or address")
 	})
 }
@@ -283,4 +290,40 @@ func testLongInterfaceLabel(t *testing.T, f *fixture) {
 	}
 	f.run(t, "db1", "pcs", "resource", "delete", "second")
 	f.undoAllChanges(t)
+}
+
+// beginMaintenance sets the maintenance mode, and waits until Pacemaker has cancelled the monitors. It cannot
+// use crm_resource --wait: see testMaintenanceAfterRefresh.
+func (f *fixture) beginMaintenance(t *testing.T) {
+	t.Helper()
+	f.run(t, "db1", "pcs", "property", "set", "maintenance-mode=true")
+	f.waitNoOperation(t, "@interval!='0' and not(contains(@id,'_last_failure_'))")
+}
+
+// testMaintenanceAfterRefresh uses the maintenance mode while the monitors are the only operations in the
+// history of the servers. When they are cancelled, Pacemaker shows the servers as stopped. This must not
+// restart or move anything, and the steps of the handbook must not wait for Pacemaker's next check.
+func testMaintenanceAfterRefresh(t *testing.T, f *fixture, holder, other string) {
+	leaveOnlyMonitors := func() {
+		f.run(t, "db1", "pcs", "resource", "refresh", "galera")
+		f.run(t, "db1", "crm_resource", "--wait", "--timeout", "200")
+		f.waitNoFailedProbe(t)
+		// A replaced status starts the election of a DC, after which the controllers write the history again.
+		f.run(t, "db1", "sh", "-ec", `cibadmin --query | sed 's/crm-debug-origin="/&test-/' | cibadmin --replace --xml-pipe`)
+		f.waitNoOperation(t, "@id='galera_last_0'")
+		f.waitHealthy(t, "db1")
+	}
+	before := f.serverStartIDs(t)
+	leaveOnlyMonitors()
+	f.beginMaintenance(t)
+	f.endMaintenance(t)
+	f.run(t, "db1", "crm_resource", "--wait", "--timeout", "200")
+	f.checkServersNotRestarted(t, "after the end of the maintenance mode", before)
+
+	leaveOnlyMonitors()
+	f.run(t, other, "sh", "-ec", findCommands(t, "handbook.md", "maintenance-mode=true"))
+	f.run(t, "db1", "crm_resource", "--wait", "--timeout", "200")
+	if now, _ := f.holder(t); now != holder {
+		t.Errorf("the floating IP has moved from %s to %s", holder, now)
+	}
 }
