@@ -88,31 +88,39 @@ conformance-deb: ## run lintian, check that the packages build reproducibly, and
 # Several clusters run on this machine at the same time. With longer timeouts, no node is lost because of the load.
 LONG_TIMEOUTS := TOKEN=1000 CONSENSUS=1200 LINK_TIMEOUT=2100 SUSPECT_TIMEOUT=1500
 
+# These tests have targets of their own, because make test would take hours with them.
+LONG_TESTS := TestTrixie|TestCrmbridgeUnderLoad|TestCrmbridgeAgainstChaos|TestNoFalseAlarms|TestRandomFaults|TestRoutine|TestClients
+long-test = DURATION=$(DURATION) SEED=$(SEED) PUBLISH=$(PUBLISH) tests/failures-last go test -tags lab -count=1 -timeout 12h -run '^$(1)$$' -v ./tests/cluster
+
 .PHONY: cluster-test
 cluster-test: ## run the end-to-end tests on the lab
 	@packaging/preflight test
 	tests/failures-last go test -tags lab -count=1 -timeout 30m -v ./tests/lab/...
-	$(LONG_TIMEOUTS) tests/failures-last go test -tags lab -count=1 -timeout 55m -skip '^($(LONGER)|TestRandomFaults|TestRoutine|TestClients)$$' -v ./tests/cluster
+	$(LONG_TIMEOUTS) tests/failures-last go test -tags lab -count=1 -timeout 55m -skip '^($(LONG_TESTS))$$' -v ./tests/cluster
 
-# These tests take more than two hours, so they are not in make test.
-LONGER := TestCrmbridgeUnderLoad|TestCrmbridgeAgainstChaos|TestTrixie|TestNoFalseAlarms
-
-.PHONY: cluster-test-longer
-cluster-test-longer: deb ## test nodes with Debian 13, crmbridge under load and against chaos, and an hour without failures; two hours, not in make test; DURATION=20m, PUBLISH=1
+.PHONY: trixie-test load-test false-alarms-test records-test random-faults
+trixie-test: deb ## test a cluster of nodes with Debian 13; not in make test
 	@packaging/preflight test
-	DURATION=$(DURATION) PUBLISH=$(PUBLISH) tests/failures-last go test -tags lab -count=1 -timeout 12h -run '^($(LONGER))$$' -v ./tests/cluster
-
-.PHONY: random-faults
+	$(call long-test,TestTrixie)
+load-test: deb ## test crmbridge while a large CIB changes 20,000 times; half an hour, not in make test; PUBLISH=1
+	@packaging/preflight test
+	$(call long-test,TestCrmbridgeUnderLoad)
+false-alarms-test: deb ## disturb a healthy cluster for an hour; not in make test; DURATION=20m
+	@packaging/preflight test
+	$(call long-test,TestNoFalseAlarms)
+records-test: deb ## compare crmbridge with a client for each fault and for long incidents; half an hour, not in make test; PUBLISH=1
+	@packaging/preflight test
+	$(call long-test,TestCrmbridgeAgainstChaos)
 random-faults: deb ## compare crmbridge with a client during an hour of random faults, not in make test; DURATION=20m, SEED=7, PUBLISH=1
 	@packaging/preflight test
-	DURATION=$(DURATION) SEED=$(SEED) PUBLISH=$(PUBLISH) tests/failures-last go test -tags lab -count=1 -timeout 12h -run '^TestRandomFaults$$' -v ./tests/cluster
+	$(call long-test,TestRandomFaults)
 
 .PHONY: clients-test
 clients-test: deb ## run the example clients through all single faults; half an hour, not in make test; FAULTS="power-cut ...", PUBLISH=1
 	@packaging/preflight test
 	rm -f build/clients.md
 	status=0
-	FAULTS="$(filter-out all,$(FAULTS))" PUBLISH=$(PUBLISH) tests/failures-last go test -tags lab -count=1 -timeout 3h -run '^TestClients$$' -v ./tests/cluster || status=$$?
+	FAULTS="$(filter-out all,$(FAULTS))" $(call long-test,TestClients) || status=$$?
 	cat build/clients.md || status=1
 	exit $$status
 
@@ -129,20 +137,17 @@ routine-test: deb ## test the tasks of administrators; hours, not in make test; 
 	@packaging/preflight test
 	$(if $(CONTINUE),test -e build/routine.txt || ! test -e tests/evidence/routine.txt || cp tests/evidence/routine.txt build/,rm -f build/routine.txt)
 	status=0
-	$(if $(filter-out 1,$(CLUSTERS)),$(LONG_TIMEOUTS)) CASES="$(CASES)" CLUSTERS=$(CLUSTERS) CONTINUE=$(CONTINUE) PUBLISH=$(PUBLISH) tests/failures-last go test -tags lab -count=1 -timeout 12h -run '^TestRoutine$$' -v ./tests/cluster || status=$$?
+	$(if $(filter-out 1,$(CLUSTERS)),$(LONG_TIMEOUTS)) CASES="$(CASES)" CLUSTERS=$(CLUSTERS) CONTINUE=$(CONTINUE) $(call long-test,TestRoutine) || status=$$?
 	cat build/routine.txt || status=1
 	$(if $(PUBLISH),$(if $(CASES),,cp build/routine.txt tests/evidence/))
 	exit $$status
 
+# With PUBLISH, clients-test changes a guide, and so the packages. That is why it is the last one.
+TARGETS ?= test conformance feast-test trixie-test load-test false-alarms-test records-test random-faults routine-test clients-test
+
 .PHONY: test-all
-test-all: ## run make test and the tests that take hours
-	@$(MAKE) --no-print-directory test
-	$(MAKE) --no-print-directory conformance
-	$(MAKE) --no-print-directory cluster-test-longer
-	$(MAKE) --no-print-directory random-faults
-	$(MAKE) --no-print-directory clients-test
-	$(MAKE) --no-print-directory routine-test
-	$(MAKE) --no-print-directory feast-test
+test-all: deb ## run make test and the tests that take hours; TARGETS="load-test ...", CONTINUE=1, PUBLISH=1
+	@CONTINUE=$(CONTINUE) PUBLISH=$(PUBLISH) tests/run-targets $(TARGETS)
 
 .PHONY: clock-test
 clock-test: deb ## test crmbridge while the clock of this machine is changed by an hour; not in make test
@@ -154,19 +159,11 @@ scenarios: deb ## run only the galera scenarios of ra-tester
 	@packaging/preflight test
 	tests/failures-last go test -tags lab -run '^TestCluster$$/^agents$$/scenarios' -count=1 -timeout 40m -v ./tests/cluster
 
-# Uses the campaign in build/chaos, or runs a short one, with situations that are no single fault.
 CAMPAIGN := $(wildcard build/chaos/bridge)
 
 .PHONY: bridge-differences
-bridge-differences: $(if $(CAMPAIGN),build,deb) ## compare the records of crmbridge with the measurements of chaos; PUBLISH=1
-	@if [ -n "$(CAMPAIGN)" ]; then
-	  status=0
-	  $(BIN)/crosscheck build/chaos >build/chaos/differences.txt || status=$$?
-	  cat build/chaos/differences.txt
-	  exit $$status
-	fi
-	packaging/preflight test
-	PUBLISH=$(PUBLISH) tests/failures-last go test -tags lab -run TestCrmbridgeAgainstChaos -count=1 -timeout 90m -v ./tests/cluster
+bridge-differences: $(if $(CAMPAIGN),build,records-test) ## compare the records of crmbridge with the campaign in build/chaos, or else run records-test
+	@$(if $(CAMPAIGN),$(BIN)/crosscheck build/chaos | tee build/chaos/differences.txt)
 
 .PHONY: conformance
 conformance: deb ## run Debian's ocf-tester and ocft with the agents; logs in build/conformance; PUBLISH=1
