@@ -12,6 +12,9 @@ type clusterState struct {
 	unmanaged bool
 }
 
+// needsVote reports whether the cluster should have the vote of this node's arbitrator.
+func (c clusterState) needsVote() bool { return c.servers >= 2 && !c.unmanaged }
+
 // How long the state must be unchanged before garbd joins or leaves the cluster.
 const (
 	// joinAfter avoids two changes of Galera's membership when a server is only restarted, or when a
@@ -43,7 +46,7 @@ func decide(c clusterState, running bool, unchanged time.Duration) (run bool, ne
 	switch {
 	case c.servers == 0:
 		limit = endAfter
-	case c.servers >= 2 && !c.unmanaged:
+	case c.needsVote():
 		if running {
 			return true, 0
 		}

@@ -12,6 +12,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -27,10 +28,6 @@ const endTime = 3 * time.Second
 // endTime, it is below TimeoutStopSec of the unit. A join was seen to take 0.3 to 0.9 s, and up to
 // 3.3 s during a switch to encryption.
 const joinTimeout = 5 * time.Second
-
-// joinedMessage is in the line that garbd logs when it has joined (gcs_shift_state in
-// gcs/src/gcs.cpp). garbd has no interface to ask for its state.
-const joinedMessage = "Shifting JOINED -> SYNCED"
 
 // endSignal makes garbd leave the cluster before it ends. Debian's garb.service uses the same
 // signal.
@@ -75,6 +72,7 @@ type garbd struct {
 	started time.Time
 	joined  chan struct{} // closed when garbd has joined the cluster for the first time
 	ended   chan string   // receives the exit status once
+	synced  atomic.Bool   // garbd is a member of the primary component now
 }
 
 // startGarbd starts garbd as the user of the server and does not wait until it has joined.
@@ -116,21 +114,32 @@ func startProgram(account, program string, args ...string) (*garbd, error) {
 	return g, nil
 }
 
-// forwardLog copies garbd's log to standard error until garbd ends. It closes g.joined at the first
-// joinedMessage.
+// forwardLog copies garbd's log to standard error until garbd ends. It sets g.joined and g.synced,
+// because garbd has no interface to ask for its state.
 func (g *garbd) forwardLog(log io.Reader) {
 	markJoined := sync.OnceFunc(func() { close(g.joined) })
 	lines := bufio.NewReader(log)
 	for {
 		line, err := lines.ReadString('\n')
 		fmt.Fprint(os.Stderr, line)
-		if strings.Contains(line, joinedMessage) {
+		if state, ok := parseNewState(line); ok {
+			g.synced.Store(state == "SYNCED")
+		}
+		if g.synced.Load() {
 			markJoined()
 		}
 		if err != nil {
 			return
 		}
 	}
+}
+
+// parseNewState returns the new state from a line of garbd's log such as "Shifting JOINED -> SYNCED (TO: 7)"
+// (gcs_shift_state and gcs_set_state in gcs/src/gcs.cpp). ok is false for other lines.
+func parseNewState(line string) (state string, ok bool) {
+	before, after, ok := strings.Cut(line, " -> ")
+	state, _, _ = strings.Cut(after, " ")
+	return state, ok && (strings.Contains(before, "Shifting ") || strings.Contains(before, "Restored state "))
 }
 
 // stop makes garbd leave the cluster and waits until it has ended. If it does not end after endTime,

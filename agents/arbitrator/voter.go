@@ -19,6 +19,11 @@ const (
 	statusPause = 300 * time.Millisecond
 )
 
+// missingVoteMessage is the value of [arbitrator.Attribute] if garbd has had enough time to join, but is
+// not a member. No monitor can report this, because a node in standby has none.
+const missingVoteMessage = "no vote in Galera: garbd cannot join the servers; " +
+	"see journalctl -u holdfast-arbitrator on this node, and check that no firewall blocks port 4567"
+
 // manager reads Pacemaker's status and writes node attributes.
 type manager interface {
 	Status(ctx context.Context) (*crm.Status, error)
@@ -36,6 +41,8 @@ type voter struct {
 	cluster clusterState
 	since   time.Time // when cluster last changed
 	garbd   *garbd    // nil if garbd does not run
+	// missingSince is since when the cluster needs this node's vote, but does not have it; otherwise zero.
+	missingSince time.Time
 }
 
 // run starts and stops garbd according to [decide]. A value on changed means that the CIB may have
@@ -79,44 +86,58 @@ func (v *voter) run(ctx context.Context, changed <-chan struct{}) error {
 func (v *voter) update(ctx context.Context) (nextUpdate time.Duration, err error) {
 	ctx, cancel := context.WithTimeout(ctx, statusTime)
 	defer cancel()
-	hasAttribute, err := v.readCluster(ctx)
+	attribute, err := v.readCluster(ctx)
 	if err != nil {
 		return 0, err
 	}
 	running := v.garbd != nil
 	run, nextUpdate := decide(v.cluster, running, time.Since(v.since))
+	wanted := v.wantedAttribute(run)
 	switch {
-	case run && !running && !hasAttribute:
-		// Set the attribute, then read the status again before garbd starts. A node that bootstraps
-		// after this waits for the arbitrator; one that bootstrapped before is in the new status.
-		return time.Millisecond, v.setAttribute(ctx, "true")
-	case run && !running:
-		v.log.Info("joining the Galera cluster as an arbitrator", "servers", v.cluster.servers)
-		v.garbd, err = v.start(v.settings)
-		return nextUpdate, err
 	case !run && running:
 		v.log.Info("leaving the Galera cluster", "servers", v.cluster.servers, "unmanaged", v.cluster.unmanaged)
 		if err := v.stopGarbd(); err != nil {
 			return 0, err
 		}
-		return nextUpdate, v.setAttribute(ctx, "")
-	case !run && hasAttribute:
-		return nextUpdate, v.setAttribute(ctx, "")
+		return nextUpdate, v.setAttribute(ctx, wanted)
+	case attribute != wanted:
+		// Read the status again before garbd starts. A node that bootstraps after this change waits
+		// for the arbitrator; one that bootstrapped before is in the new status.
+		return time.Millisecond, v.setAttribute(ctx, wanted)
+	case run && !running:
+		v.log.Info("joining the Galera cluster as an arbitrator", "servers", v.cluster.servers)
+		v.garbd, err = v.start(v.settings)
 	}
-	return nextUpdate, nil
+	return nextUpdate, err
 }
 
-// readCluster reads the cluster's state into v, and returns whether this node has
+// wantedAttribute returns the value that [arbitrator.Attribute] must have. run is whether garbd should run.
+func (v *voter) wantedAttribute(run bool) string {
+	switch {
+	case !v.missingSince.IsZero() && time.Since(v.missingSince) > joinAfter+joinTimeout:
+		return missingVoteMessage // also between two attempts to join
+	case run:
+		return "true"
+	}
+	return ""
+}
+
+// readCluster reads the cluster's state into v, and returns this node's value of
 // [arbitrator.Attribute].
-func (v *voter) readCluster(ctx context.Context) (hasAttribute bool, err error) {
+func (v *voter) readCluster(ctx context.Context) (attribute string, err error) {
 	status, err := v.pacemaker.Status(ctx)
 	if err != nil {
-		return false, err
+		return "", err
 	}
 	if c := galeraState(status, v.settings.Resource, v.settings.Node); c != v.cluster {
 		v.cluster, v.since = c, time.Now()
 	}
-	return status.Attribute(v.settings.Node, arbitrator.Attribute) != "", nil
+	if hasVote := v.garbd != nil && v.garbd.synced.Load(); hasVote || !v.cluster.needsVote() {
+		v.missingSince = time.Time{}
+	} else if v.missingSince.IsZero() {
+		v.missingSince = time.Now()
+	}
+	return status.Attribute(v.settings.Node, arbitrator.Attribute), nil
 }
 
 // setAttribute sets this node's attribute, or deletes it for "", and waits until the CIB has the

@@ -5,7 +5,9 @@ import (
 	"log/slog"
 	"os/exec"
 	"slices"
+	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"holdfast/agents/internal/arbitrator"
@@ -104,3 +106,51 @@ func TestClusterChangesBeforeStart(t *testing.T) {
 		t.Error("the attribute was not deleted")
 	}
 }
+
+// The attribute shows a vote that has been missing for longer than a join takes, but not after the cluster has
+// stopped needing it: the attribute would prevent a bootstrap.
+func TestMissingVote(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cluster := &fakeCluster{servers: []string{"db2", "db3"}, onUpdate: func(string) {}}
+		process := &garbd{}
+		v := voter{
+			settings: arbitrator.Settings{Resource: "galera", Node: "db1"}, pacemaker: cluster, log: slog.New(slog.DiscardHandler),
+			start: func(arbitrator.Settings) (*garbd, error) { return process, nil },
+		}
+		logLine := func(line string) func() {
+			return func() {
+				process.joined = make(chan struct{})
+				process.forwardLog(strings.NewReader(line))
+			}
+		}
+		for _, step := range []struct {
+			name   string
+			change func()
+			wait   time.Duration
+			want   string
+		}{
+			{"garbd starts", func() {}, joinAfter, "true"},
+			{"it joins slowly", logLine("INFO: Shifting CLOSED -> OPEN (TO: 0)\n"), joinTimeout, "true"},
+			{"it does not join", func() {}, time.Second, missingVoteMessage},
+			{"it ends", func() { v.garbd, v.since = nil, time.Now() }, time.Second, missingVoteMessage},
+			{"it starts again", func() {}, joinAfter, missingVoteMessage},
+			{"it joins", logLine("INFO: Shifting JOINED -> SYNCED (TO: 7)\n"), time.Hour, "true"},
+			{"another line has an arrow", logLine("INFO: Flow-control interval: 16 -> 23\n"), time.Hour, "true"},
+			{"it is disconnected", logLine("INFO: Shifting SYNCED -> OPEN (TO: 9)\n"), time.Minute, missingVoteMessage},
+			{"it is connected again", logLine("INFO: Restored state OPEN -> SYNCED (9)\n"), 0, "true"},
+			{"it ends again", func() { v.garbd, v.start = nil, failToStart }, time.Minute, missingVoteMessage},
+			{"all servers stop", func() { cluster.servers = nil }, 0, ""},
+		} {
+			step.change()
+			for _, pause := range []time.Duration{0, step.wait, 0} {
+				time.Sleep(pause)
+				_, _ = v.update(t.Context()) // only failToStart causes an error
+			}
+			if cluster.attribute != step.want {
+				t.Errorf("%s: the attribute is %q, want %q", step.name, cluster.attribute, step.want)
+			}
+		}
+	})
+}
+
+func failToStart(arbitrator.Settings) (*garbd, error) { return nil, exec.ErrNotFound }

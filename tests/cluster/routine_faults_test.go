@@ -119,16 +119,22 @@ func testServerKilledDuringSST(t *testing.T, f *fixture) {
 	f.undoAllChanges(t)
 }
 
-// testIsolatedJoiner drops the Galera traffic of a joiner during its SST until the others have
-// excluded it. Galera then needs a new state transfer, so the agent must restart the server.
-func testIsolatedJoiner(t *testing.T, f *fixture) {
-	f.startSuspendedSST(t, "db2", "db1")
-	f.changeNode(t, "db2", `nft add table inet routine
+// blockGaleraPort drops the packets of Galera's group communication on a node, until undoChanges.
+func (f *fixture) blockGaleraPort(t *testing.T, node string) {
+	t.Helper()
+	f.changeNode(t, node, `nft add table inet routine
 		for hook in input output; do
 			nft add chain inet routine $hook "{ type filter hook $hook priority 0; }"
 			nft add rule inet routine $hook tcp dport 4567 drop
 			nft add rule inet routine $hook tcp sport 4567 drop
 		done`, "nft delete table inet routine || true")
+}
+
+// testIsolatedJoiner drops the Galera traffic of a joiner during its SST until the others have
+// excluded it. Galera then needs a new state transfer, so the agent must restart the server.
+func testIsolatedJoiner(t *testing.T, f *fixture) {
+	f.startSuspendedSST(t, "db2", "db1")
+	f.blockGaleraPort(t, "db2")
 	f.waitPrimaryComponent(t, "db1", 2)
 	f.run(t, "db2", "nft", "delete", "table", "inet", "routine")
 	f.continueSST(t)

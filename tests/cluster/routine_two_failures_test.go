@@ -4,6 +4,7 @@ package cluster
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -52,6 +53,7 @@ func twoFailureCases() []routineCase {
 	return append(cases,
 		routineCase{name: "standby-off-then-power-cut", expected: "the service returns when the node with the power cut has booted", run: testPowerCutWithNodeOff},
 		routineCase{name: "arbitrator-after-crash", expected: "the arbitrator uses the present option files, not those of the server's start", run: testArbitratorAfterCrash},
+		routineCase{name: "arbitrator-behind-firewall", expected: "pcs status shows the missing vote until the arbitrator has joined", run: testArbitratorBehindFirewall},
 	)
 }
 
@@ -151,5 +153,28 @@ func testArbitratorAfterCrash(t *testing.T, f *fixture) {
 	f.waitArbitrator(t, holder)
 	if command := f.run(t, node, "pgrep", "--list-full", "--exact", "garbd"); !strings.Contains(command, option) {
 		t.Errorf("the arbitrator does not have %s: %s", option, command)
+	}
+}
+
+// testArbitratorBehindFirewall blocks Galera's port on a node in standby: first before the arbitrator
+// starts, and then while it is a member.
+func testArbitratorBehindFirewall(t *testing.T, f *fixture) {
+	holder, others := f.holder(t)
+	node := others[0]
+	waitMessage := func(want bool) {
+		t.Helper()
+		waitUntil(t, f.timeout, fmt.Sprintf("a missing vote in pcs status to be %v", want), func(ctx context.Context) (string, bool) {
+			out, err := f.Exec(ctx, holder, "pcs", "status", "--full")
+			return fmt.Sprint(out, err), err == nil && strings.Contains(out, "no vote in Galera: garbd cannot join") == want
+		})
+	}
+	f.putInStandby(t, node)
+	for _, command := range []string{"restart", "is-active"} {
+		f.blockGaleraPort(t, node)
+		f.run(t, node, "systemctl", command, "holdfast-arbitrator")
+		waitMessage(true)
+		f.undoChanges(t, node)
+		f.waitArbitrator(t, holder)
+		waitMessage(false)
 	}
 }

@@ -12,8 +12,10 @@ import (
 // agent's probe writes it again.
 const SettingsPath = "/run/holdfast/arbitrator.json"
 
-// Attribute is the transient node attribute that is "true" while Galera's arbitrator may run on the
-// node. No node may bootstrap the cluster while any node has it: after the last server has left,
+// Attribute is the transient node attribute that is set while Galera's arbitrator may run on the
+// node. Its value is for people: "true", or a message if the arbitrator cannot join.
+//
+// No node may bootstrap the cluster while any node has the attribute: after the last server has left,
 // the arbitrator alone is a primary component. A server that is then bootstrapped is a second one,
 // and acknowledges writes. When the next node joins, it connects both components, only the older
 // one stays primary, and the server aborts ("aborting due to conflicting prims",
