@@ -47,6 +47,7 @@ this command every hour on every node.
 
 One node whose server is synced makes the backup. The node with the floating IP
 does not make the backup, because the backup would delay the writes of clients.
+If the floating IP moves to a node while it copies its data, the run fails.
 The node of the last backup is preferred, because only that node can make an
 incremental backup. If the backup is overdue, any other suitable node makes it.
 

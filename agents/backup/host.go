@@ -79,11 +79,17 @@ func withSpace(ctx context.Context, directory string, need int64, write func(con
 	if err := requireSpace(directory, need); err != nil {
 		return err
 	}
+	return withCheck(ctx, func(context.Context) error { return requireSpace(directory, 0) }, write)
+}
+
+// withCheck runs a function, and meanwhile calls check every second. An error of check ends the context
+// of the function, and becomes its cause.
+func withCheck(ctx context.Context, check, run func(context.Context) error) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	go func() {
 		for ctx.Err() == nil {
-			if err := requireSpace(directory, 0); err != nil {
+			if err := check(ctx); err != nil {
 				cancel(err)
 			}
 			select {
@@ -92,7 +98,7 @@ func withSpace(ctx context.Context, directory string, need int64, write func(con
 			}
 		}
 	}()
-	return write(ctx)
+	return run(ctx)
 }
 
 // requireSpace returns an error if a file system has no room for this many bytes. It leaves 2 % of

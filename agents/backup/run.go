@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"time"
 
 	"holdfast/agents/backup/catalog"
@@ -54,7 +55,7 @@ func (h host) backUpLocked(ctx context.Context, o runOptions) error {
 	}
 	id := next.Backup.ID
 	if next.Action != catalog.Prove {
-		if id, err = h.makeCopy(ctx, state, next); err != nil {
+		if id, err = h.makeCopy(ctx, o, state, next); err != nil {
 			return err
 		}
 	}
@@ -71,7 +72,7 @@ func (h host) backUpLocked(ctx context.Context, o runOptions) error {
 
 // makeCopy copies the data of this node into the store, and returns the id of the copy, which is no
 // backup before it is proven.
-func (h host) makeCopy(ctx context.Context, state serverState, next catalog.Next) (string, error) {
+func (h host) makeCopy(ctx context.Context, o runOptions, state serverState, next catalog.Next) (string, error) {
 	l, err := newLayout(state.values)
 	if err != nil {
 		return "", err
@@ -86,13 +87,29 @@ func (h host) makeCopy(ctx context.Context, state serverState, next catalog.Next
 		return "", err
 	}
 	dir := h.directory(copyDirectory)
+	copyData := func(ctx context.Context) error { return h.server.copyData(ctx, dir, l, &b, next.Backup) }
 	// The proof needs room for all data, also after an incremental copy.
-	err = withSpace(ctx, h.work, b.Size*11/10, func(ctx context.Context) error { return h.server.copyData(ctx, dir, l, &b, next.Backup) })
+	err = withSpace(ctx, h.work, b.Size*11/10, func(ctx context.Context) error {
+		if o.here {
+			return copyData(ctx)
+		}
+		return withCheck(ctx, h.requireNoFloatingIP, copyData)
+	})
 	if err == nil {
 		h.printf("writing %s to the backup store", formatBytes(directorySize(dir)))
 		_, err = h.store.save(ctx, dir, h.node, b.Tags())
 	}
 	return b.ID, cmp.Or(err, os.RemoveAll(dir))
+}
+
+// requireNoFloatingIP returns an error if this node has the floating IP. At the end of a copy, the server
+// commits nothing, so clients would wait. An error of Pacemaker is no reason to end a copy.
+func (h host) requireNoFloatingIP(ctx context.Context) error {
+	nodes, _ := h.cluster.nodes(ctx)
+	if slices.ContainsFunc(nodes, func(n catalog.Node) bool { return n.Name == h.node && n.HasAddress }) {
+		return fmt.Errorf("the floating IP has moved to %s, and its clients would wait for the backup; the next run makes the backup on another node", h.node)
+	}
+	return nil
 }
 
 // unusableError is the result of a proof that has found a problem.
