@@ -3,6 +3,7 @@
 package cluster
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"strings"
@@ -98,61 +99,76 @@ func testDroppedTable(t *testing.T, f *fixture) {
 	f.runSQL(t, node, "DROP DATABASE shop")
 }
 
-// checkFailedBackup fails the test unless a backup with these settings fails with one sentence that
+// checkFailedBackup fails the test unless a shell script with a backup fails with one sentence that
 // contains the text want.
-func (f *fixture) checkFailedBackup(t *testing.T, node, settings, want string) {
+func (f *fixture) checkFailedBackup(t *testing.T, node, script, want string) {
 	t.Helper()
-	out, err := f.Exec(t.Context(), node, "holdfast-backup", "run", "--here", "--now", "--settings", settings)
+	ctx, cancel := context.WithTimeout(t.Context(), 4*defaultTimeout)
+	defer cancel()
+	out, err := f.Exec(ctx, node, "sh", "-ec", script)
 	if err == nil {
-		t.Errorf("the backup with %s did not fail:\n%s", settings, out)
+		t.Errorf("%s did not fail:\n%s", script, out)
 		return
 	}
 	message := out + err.Error()
 	t.Logf("%s", message)
 	if strings.Count(message, "holdfast-backup: ") != 1 || !strings.Contains(message, want) {
-		t.Errorf("the backup with %s does not end with one sentence that contains %q:\n%s", settings, want, message)
+		t.Errorf("%s does not end with one sentence that contains %q:\n%s", script, want, message)
 	}
 }
 
-// testFailedBackups kills backups, each after a longer time, until one finishes, which must report in
-// one sentence that the last one was interrupted. Then it makes backups with a full disk, with a full
-// store and with an unreachable store. The proven backups must stay.
-func testFailedBackups(t *testing.T, f *fixture) {
+// killBackups kills backups, each after a longer time, until one finishes, which must report in one
+// sentence that the last one was interrupted. The backup first must stay in the store.
+func (f *fixture) killBackups(t *testing.T, node, first string) {
+	t.Helper()
 	const interrupted = "the last run on this node was interrupted; its temporary files are deleted, and the backups in the store are not affected\n"
-	node := f.prepareBackups(t)
-	proven := f.provenBackups(t, node)
-	for limit := time.Second; ; limit += 4 * time.Second {
+	for limit := time.Second; limit < 5*time.Minute; limit += 4 * time.Second {
 		_, err := f.Exec(t.Context(), node, "test", "-e", "/var/lib/holdfast-backup/holdfast-backup.work."+node)
 		hasLeftFiles := err == nil // also false if the last run was killed after it had deleted them
 		out, err := f.Exec(t.Context(), node, "timeout", "--signal=KILL", fmt.Sprint(limit.Seconds()), "holdfast-backup", "run", "--here", "--now", "--full")
 		t.Logf("after %v: %v\n%s", limit, err, out)
-		now := f.provenBackups(t, node)
-		if !slices.Contains(now, proven[0]) {
+		if now := f.provenBackups(t, node); !slices.Contains(now, first) {
 			t.Fatalf("a killed backup deleted the first one; the store has %v", now)
 		}
 		if err == nil {
 			if isReported := strings.Count(out, interrupted) == 1; isReported != hasLeftFiles {
 				t.Errorf("a killed backup has left files: %v; the next one reports this: %v", hasLeftFiles, isReported)
 			}
-			proven = now
-			break
-		}
-		if limit > 5*time.Minute {
-			t.Fatal("the backup does not end")
+			return
 		}
 	}
-	f.changeNode(t, node, `mkdir -p /srv/small /srv/full; mount -t tmpfs -o size=1M tmpfs /srv/small; mount -t tmpfs -o size=400k tmpfs /srv/full
-		password=RESTIC_PASSWORD_FILE=/etc/holdfast/backup.password
-		printf '%s\nRESTIC_REPOSITORY=`+backupStore+`\nWORK_DIRECTORY=/srv/small/work\n' $password > /root/small.conf
-		printf '%s\nRESTIC_REPOSITORY=/srv/full/store\n' $password > /root/full.conf
-		printf '%s\nRESTIC_REPOSITORY=sftp:backup@127.0.0.1:/srv/store\n' $password > /root/unreachable.conf`,
-		"umount /srv/small /srv/full; rm -f /root/small.conf /root/full.conf /root/unreachable.conf")
-	f.runBackupCommand(t, node, "init", "--settings", "/root/full.conf")
-	f.checkFailedBackup(t, node, "/root/small.conf", "/srv/small/work/holdfast-backup.work."+node+" has")
-	f.checkFailedBackup(t, node, "/root/full.conf", "no space left on device")
-	f.checkFailedBackup(t, node, "/root/unreachable.conf", "sftp:backup@127.0.0.1:/srv/store is not available")
+	t.Fatal("the backup does not end")
+}
+
+// testFailedBackups lets backups fail in one store: they are killed, the disk is full, the store is full
+// or unreachable, and the floating IP moves to the node. Afterwards, the earlier backups must be restorable.
+func testFailedBackups(t *testing.T, f *fixture) {
+	const run = "holdfast-backup run --here --now --full"
+	node := f.prepareBackups(t)
+	f.killBackups(t, node, f.provenBackups(t, node)[0])
+	proven := f.provenBackups(t, node)
+	f.changeNode(t, node, `mkdir -p /srv/small; mount -t tmpfs -o size=1M tmpfs /srv/small
+		mv `+backupStore+` /srv/moved; mkdir `+backupStore+`; mount -t tmpfs tmpfs `+backupStore+`; cp -a /srv/moved/. `+backupStore+`
+		{ cat `+backupSettings+`; echo WORK_DIRECTORY=/srv/small/work; } > /root/small.conf
+		sed 's|=`+backupStore+`|=sftp:backup@127.0.0.1:/srv/store|' `+backupSettings+` > /root/unreachable.conf`,
+		"umount /srv/small "+backupStore+"; rm -rf /srv/moved /root/small.conf /root/unreachable.conf")
+	f.checkFailedBackup(t, node, run+" --settings /root/small.conf", "/srv/small/work/holdfast-backup.work."+node+" has")
+	f.checkFailedBackup(t, node, run+" --settings /root/unreachable.conf", "sftp:backup@127.0.0.1:/srv/store is not available")
+
+	// The store has room for the lock of restic, but not for the data.
+	f.run(t, node, "sh", "-ec", `mount -o remount,size=$(($(df --output=used "$0" | tail -n 1) + 16))k "$0"`, backupStore)
+	f.checkFailedBackup(t, node, run, "no space left on device")
+	f.run(t, node, "mount", "-o", "remount,size=1G", backupStore)
+
+	f.checkFailedBackup(t, node, `holdfast-backup run --now --full &
+		until pkill --signal STOP --exact mariadb-backup; do sleep 0.02; done
+		pcs resource move vip `+node+`; wait $!`, "the floating IP has moved to "+node+", and")
+
 	if now := f.provenBackups(t, node); !slices.Equal(now, proven) {
 		t.Errorf("after failed backups the store has the proven backups %v, want %v", now, proven)
+	}
+	for _, id := range proven {
+		f.runBackupCommand(t, node, "verify", id)
 	}
 }
 
