@@ -30,11 +30,17 @@ func operationCases() []routineCase {
 	}
 }
 
-// offerNewerPackages creates a package source with a higher version of these packages, but the same
-// content. On the given nodes, it becomes the only source of apt.
+// offerNewerPackages downloads Debian packages, and calls offerCopiedPackages.
 func (f *fixture) offerNewerPackages(t *testing.T, packages []string, nodes ...string) {
 	t.Helper()
 	f.downloadPackages(t, packages...)
+	f.offerCopiedPackages(t, packages, nodes...)
+}
+
+// offerCopiedPackages creates a package source in /var/tmp/source. It has the content of /var/tmp/NAME.deb
+// with a higher version than the installed one. On the given nodes, it becomes the only source of apt.
+func (f *fixture) offerCopiedPackages(t *testing.T, packages []string, nodes ...string) {
+	t.Helper()
 	for _, node := range nodes {
 		f.run(t, node, append([]string{"sh", "-ec", `rm -rf /var/tmp/source /var/tmp/tree; mkdir /var/tmp/source; cd /var/tmp/source
 			for package; do

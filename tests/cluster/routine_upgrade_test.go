@@ -7,6 +7,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"testing"
+	"time"
 
 	"holdfast/tests/lab"
 )
@@ -21,6 +22,8 @@ func upgradeCases() []routineCase {
 			run: func(t *testing.T, f *fixture) { testAgentsUpgrade(t, f, false) }},
 		{name: "agents-upgrade-power-cut", expected: "a cluster with old and new agents starts after a power cut of all nodes", ownCluster: true,
 			run: func(t *testing.T, f *fixture) { testAgentsUpgrade(t, f, true) }},
+		{name: "holdfast-upgrade", expected: "holdfast-cluster upgrades itself and continues after a reboot; the commands of the guide also work", ownCluster: true,
+			run: testHoldfastUpgrade},
 	}
 }
 
@@ -108,4 +111,51 @@ func testAgentsUpgrade(t *testing.T, f *fixture, powerCut bool) {
 	f.waitService(t, others[0], "with the new agents")
 	f.run(t, others[0], "pcs", "node", "unstandby", holder)
 	f.waitHealthy(t, others[0])
+}
+
+// testHoldfastUpgrade upgrades the packages of this project twice while chaos writes: from a package source,
+// with a reboot of one node, and from files, with the commands of the guide.
+func testHoldfastUpgrade(t *testing.T, f *fixture) {
+	f.client = f.startClient(t)
+	defer f.stopClient(t)
+	packages, nodes := []string{"holdfast-agents", "holdfast-cluster"}, lab.NodeNames()
+	for _, node := range nodes {
+		for _, name := range packages {
+			if err := f.CopyToNode(t.Context(), node, f.findPackage(t, name), "/var/tmp/"+name+".deb"); err != nil {
+				t.Fatal(err)
+			}
+		}
+	}
+	f.measurePlannedMove(t)
+	checkUpgrade := func(when string, upgrade func(holder string, others []string)) {
+		f.offerCopiedPackages(t, packages, nodes...)
+		holder, others := f.holder(t)
+		begin := time.Now()
+		upgrade(holder, others)
+		f.waitHealthy(t, holder)
+		f.waitSynced(t)
+		f.checkInterruption(t, when, begin, 1)
+		for _, node := range nodes {
+			f.checkPackagesUpgraded(t, node)
+		}
+	}
+	checkUpgrade("after holdfast-cluster upgrade", func(_ string, others []string) {
+		node, startID := others[0], f.serverStartIDs(t)[others[0]]
+		f.run(t, node, "touch", "/run/reboot-required")
+		f.checkError(t, node, node+" must be rebooted", "holdfast-cluster", "upgrade")
+		f.run(t, node, "systemctl", "reboot", "--no-block")
+		f.waitRebooted(t, node, startID)
+		if _, err := f.WaitBooted(t.Context(), node); err != nil {
+			t.Fatal(err)
+		}
+		if err := f.runOnAllNodes(t.Context(), "holdfast-cluster", "upgrade"); err != nil {
+			t.Fatal(err)
+		}
+	})
+	checkUpgrade("after the commands of the guide", func(holder string, others []string) {
+		for _, node := range append(others, holder) {
+			f.run(t, node, "env", "--chdir=/var/tmp/source", "sh", "-ec", findCommands(t, "upgrades.md", "./holdfast-*.deb"))
+			f.waitHealthy(t, node)
+		}
+	})
 }
