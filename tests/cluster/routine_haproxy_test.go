@@ -38,7 +38,7 @@ const healthCheckDropIns = "/run/systemd/system/" + crmbridgeUnit + ".d"
 // must stop using a killed server, and clients must get no error while a node is drained.
 func testHAProxy(t *testing.T, f *fixture) {
 	f.installCrmbridge(t)
-	f.runSQL(t, "db1", "GRANT USAGE ON *.* TO hacluster@localhost IDENTIFIED VIA unix_socket")
+	f.run(t, "db1", "sh", "-ec", findCommands(t, "load-balancers.md", "GRANT USAGE"))
 	for _, node := range lab.NodeNames() {
 		f.changeNode(t, node, enableHealthChecks, "rm -rf "+healthCheckDropIns)
 	}
