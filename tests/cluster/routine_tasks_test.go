@@ -309,7 +309,7 @@ func testMaintenanceAfterRefresh(t *testing.T, f *fixture, holder, other string)
 		f.run(t, "db1", "crm_resource", "--wait", "--timeout", "200")
 		f.waitNoFailedProbe(t)
 		// A replaced status starts the election of a DC, after which the controllers write the history again.
-		f.run(t, "db1", "sh", "-ec", `cibadmin --query | sed 's/crm-debug-origin="/&test-/' | cibadmin --replace --xml-pipe`)
+		f.run(t, "db1", "sh", "-ec", `cibadmin --query | sed 's/exec-time="/&1/' | cibadmin --replace --xml-pipe`)
 		f.waitNoOperation(t, "@id='galera_last_0'")
 		f.waitHealthy(t, "db1")
 	}
