@@ -19,8 +19,11 @@ func TestRunTargets(t *testing.T) {
 	}
 	checkout, bin := t.TempDir(), t.TempDir()
 	executable.Write(t, filepath.Join(bin, "git"), "#!/bin/sh\necho 1234567\n")
-	executable.Write(t, filepath.Join(bin, "make"), "#!/bin/sh\necho \"$2\" >>started\n[ \"$2\" != \"$FAILS\" ]\n")
-	const build = "mkdir -p build/deb tests/evidence; echo first >build/deb/agents.deb"
+	executable.Write(t, filepath.Join(bin, "make"), `#!/bin/sh
+		echo "$2" >>started
+		[ "$2" != "$REBUILDS" ] || echo third >build/deb/agents.deb
+		[ "$2" != "$FAILS" ]`)
+	const build = "mkdir -p build/deb tests/evidence; touch tests/evidence/test-all.txt; echo first >build/deb/agents.deb"
 	for _, run := range []struct {
 		name, before, variables string
 		started, summary        string
@@ -32,7 +35,8 @@ func TestRunTargets(t *testing.T) {
 		{"a new checkout has the published results", "rm -r build; " + build, "CONTINUE=1 FAILS=b", "b", "2 of 3", 2},
 		{"other packages", "echo second >build/deb/agents.deb", "CONTINUE=1", "a b c", "3 of 3", 0},
 		{"another suite", "", "CONTINUE=1 SUITE=trixie", "a b c", "3 of 3", 0},
-		{"a new run", "", "SUITE=trixie", "a b c", "3 of 3", 0},
+		{"a failure after a success", "", "SUITE=trixie FAILS=a", "a b c", "2 of 3", 1},
+		{"the packages change during the run", "", "REBUILDS=b", "a b c", "2 of 3", 0},
 	} {
 		cmd := exec.CommandContext(t.Context(), "sh", "-ec", ": >started\n"+run.before+"\n"+run.variables+` "$0" a b c`, script)
 		cmd.Dir, cmd.Env = checkout, []string{"PATH=" + bin + ":" + os.Getenv("PATH"), "SUITE=bookworm"}
