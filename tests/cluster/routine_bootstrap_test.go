@@ -141,7 +141,9 @@ func testDamagedNode(t *testing.T, f *fixture) {
 // a failure.
 func (f *fixture) stopServersByHand(t *testing.T, nodes ...string) {
 	t.Helper()
-	f.beginMaintenance(t)
+	f.run(t, "db1", "pcs", "property", "set", "maintenance-mode=true")
+	f.run(t, "db1", "pcs", "resource", "refresh", "galera-clone") // as in the handbook
+	f.run(t, "db1", "crm_resource", "--wait", "--timeout=200s")
 	f.waitNoArbitrator(t)
 	for _, node := range nodes {
 		f.run(t, node, "systemctl", "stop", "mariadb")
