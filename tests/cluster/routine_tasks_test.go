@@ -292,14 +292,6 @@ func testLongInterfaceLabel(t *testing.T, f *fixture) {
 	f.undoAllChanges(t)
 }
 
-// beginMaintenance sets the maintenance mode, and waits until Pacemaker has cancelled the monitors. It cannot
-// use crm_resource --wait: see testMaintenanceAfterRefresh.
-func (f *fixture) beginMaintenance(t *testing.T) {
-	t.Helper()
-	f.run(t, "db1", "pcs", "property", "set", "maintenance-mode=true")
-	f.waitNoOperation(t, "@interval!='0' and not(contains(@id,'_last_failure_'))")
-}
-
 // testMaintenanceAfterRefresh uses the maintenance mode while the monitors are the only operations in the
 // history of the servers. When they are cancelled, Pacemaker shows the servers as stopped. This must not
 // restart or move anything, and the steps of the handbook must not wait for Pacemaker's next check.
@@ -315,7 +307,9 @@ func testMaintenanceAfterRefresh(t *testing.T, f *fixture, holder, other string)
 	}
 	before := f.serverStartIDs(t)
 	leaveOnlyMonitors()
-	f.beginMaintenance(t)
+	f.run(t, "db1", "pcs", "property", "set", "maintenance-mode=true")
+	// Only after a refresh: otherwise, the history keeps the monitors that a stop or a demote has ended.
+	f.waitNoOperation(t, "@interval!='0' and not(contains(@id,'_last_failure_'))")
 	f.endMaintenance(t)
 	f.run(t, "db1", "crm_resource", "--wait", "--timeout", "200")
 	f.checkServersNotRestarted(t, "after the end of the maintenance mode", before)
