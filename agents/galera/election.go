@@ -56,13 +56,13 @@ func (c *call) holdElection(ctx context.Context, s *crm.Status, transient, perma
 		c.log.Info("no election: "+d.Reason, "waiting_for", strings.Join(d.Missing, ","))
 		return nil
 	}
-	c.degradedReason = c.electionReason(s, d, permanent)
+	c.degradedReason = c.electionReason(ctx, s, d, permanent)
 	return nil
 }
 
 // electionReason returns the message for pcs status that explains why no node was elected, with a
 // remedy if there is one.
-func (c *call) electionReason(s *crm.Status, d bootstrap.Decision, permanent crm.Attributes) string {
+func (c *call) electionReason(ctx context.Context, s *crm.Status, d bootstrap.Decision, permanent crm.Attributes) string {
 	for _, e := range d.Excluded {
 		if e.Node == c.node {
 			return c.dataConflictMessage(e.Reason)
@@ -73,6 +73,9 @@ func (c *call) electionReason(s *crm.Status, d bootstrap.Decision, permanent crm
 	}
 	waiting := d.Reason
 	if name := c.nodeWithoutInstance(s, d.Missing); name != "" {
+		if reason := c.manualServerReason(ctx, s); reason != "" {
+			return reason
+		}
 		waiting = "start " + c.resource + " on " + name + ", which may have the last writes"
 	}
 	command := func(name, value string) string {

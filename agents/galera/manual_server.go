@@ -10,7 +10,9 @@ import (
 )
 
 // manualServerReason returns the message for pcs status if an operator has started a server on
-// another node; else "". A bootstrap beside that server would create a second cluster.
+// another node; else "". A bootstrap beside that server would create a second cluster. The message
+// also replaces the advice to start the resource on that node: the other nodes would join its server,
+// and could keep writes that it lacks.
 //
 // It connects to Galera's port of each online node. An arbitrator also listens there, so nodes with
 // an arbitrator do not count: promote calls manualServerReason again when all arbitrators have

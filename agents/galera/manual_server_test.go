@@ -53,6 +53,32 @@ func TestNoBootstrapBesideManualServer(t *testing.T) {
 	}
 }
 
+// The other nodes wait for db3, so pcs status would ask to start the resource there. But then they
+// would join its server with an IST, and keep writes that db3 lacks.
+func TestWaitForNodeWithManualServer(t *testing.T) {
+	for name, waitForDB3 := range map[string]func(*simulation){
+		"an operator has chosen db3": func(s *simulation) { s.attrs["db3"]["galera-bootstrap"] = "true" },
+		"the views do not count after a probe": func(s *simulation) {
+			for _, n := range s.nodes {
+				s.permanent[n.name]["galera-history"] = historyA + ":joining"
+			}
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newClusterWithManualServer(t)
+			waitForDB3(s)
+			s.runPacemaker()
+			s.now = s.now.Add(2 * electionQuietTime)
+			s.runElection()
+			for _, n := range s.nodes[:2] {
+				if n.statusMessage != manualServerMessage {
+					t.Errorf("pcs status shows %q for %s", n.statusMessage, n.name)
+				}
+			}
+		})
+	}
+}
+
 // An operator starts the server of db3 between the election and the promotion.
 func TestPromoteFindsManualServer(t *testing.T) {
 	s := newClusterWithManualServer(t)

@@ -30,6 +30,9 @@ func (c *call) operatorsChoice(s *crm.Status, permanent crm.Attributes) string {
 // if it can.
 func (c *call) choiceObstacle(ctx context.Context, s *crm.Status, name string) string {
 	if c.nodeWithoutInstance(s, []string{name}) != "" {
+		if reason := c.manualServerReason(ctx, s); reason != "" {
+			return reason
+		}
 		return fmt.Sprintf("%s was chosen to bootstrap, but does not run %s; start it, or run: crm_attribute -l reboot -N %s -n %s -D",
 			name, c.resource, name, c.attributeName(attrBootstrap))
 	}
