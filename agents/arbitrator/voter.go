@@ -92,7 +92,7 @@ func (v *voter) update(ctx context.Context) (nextUpdate time.Duration, err error
 	}
 	running := v.garbd != nil
 	run, nextUpdate := decide(v.cluster, running, time.Since(v.since))
-	wanted := v.wantedAttribute(run)
+	wanted := v.attributeValue(run)
 	switch {
 	case !run && running:
 		v.log.Info("leaving the Galera cluster", "servers", v.cluster.servers, "unmanaged", v.cluster.unmanaged)
@@ -111,8 +111,8 @@ func (v *voter) update(ctx context.Context) (nextUpdate time.Duration, err error
 	return nextUpdate, err
 }
 
-// wantedAttribute returns the value that [arbitrator.Attribute] must have. run is whether garbd should run.
-func (v *voter) wantedAttribute(run bool) string {
+// attributeValue returns the value that [arbitrator.Attribute] must have. run is whether garbd should run.
+func (v *voter) attributeValue(run bool) string {
 	switch {
 	case !v.missingSince.IsZero() && time.Since(v.missingSince) > joinAfter+joinTimeout:
 		return missingVoteMessage // also between two attempts to join
