@@ -1,6 +1,7 @@
 package main
 
 import (
+	"runtime/debug"
 	"time"
 
 	"holdfast/crmbridge/incident"
@@ -40,6 +41,8 @@ func (r *recorder) handle(events []incident.Event) (time.Time, error) {
 // is the time of the next call, as for handle.
 func (r *recorder) handleTimer(now time.Time) (time.Time, error) {
 	err := r.writeRecords(r.tracker.Advance(now))
+	// Making records needs several times the memory of the events, and an idle daemon would keep it for minutes.
+	debug.FreeOSMemory()
 	return r.tracker.Deadline(), err
 }
 

@@ -12,13 +12,18 @@ func (g *group) waitsForDC() bool { return g.isClusterStart() && g.after.dc == "
 
 // assemble assigns events to incidents, and returns one group with its record for each incident.
 // before is the state of the cluster before the events, and does not change. now is the time up
-// to which events is complete. assemble sorts the events by time; those with the same time must
+// to which events is complete. assemble sorts events in place, by time; those with the same time must
 // already be sorted by Event.key.
 func assemble(before *cluster, events []Event, now time.Time) []*group {
-	events = sortEvents(events)
+	sortEvents(events)
 	groups, unreported := groupEvents(before, events)
-	only := func(kind Kind) []Event {
-		return slices.DeleteFunc(slices.Clone(events), func(e Event) bool { return e.Kind != kind })
+	only := func(kind Kind) (found []Event) {
+		for _, e := range events {
+			if e.Kind == kind {
+				found = append(found, e)
+			}
+		}
+		return found
 	}
 	gaps, clocks := only(Gap), only(ClockChanged)
 	incidents := append(selectIncidents(groups), unreported...)

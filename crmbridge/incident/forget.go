@@ -48,7 +48,8 @@ func (t *Tracker) applyBefore(before time.Time) {
 			defer delete(t.events, key) // at the end, because endOf needs all gaps
 		}
 	}
-	for _, e := range sortEvents(past) {
+	sortEvents(past)
+	for _, e := range past {
 		t.state.apply(e)
 	}
 	for _, e := range t.events { // AnotherCluster deletes the resources that add has already stored

@@ -62,11 +62,10 @@ func (e Event) version() (v [3]int, ok bool) {
 	return v, true
 }
 
-// sortEvents returns events sorted by time, and those of the CIB by version. Events of one moment
+// sortEvents sorts events by time, and those of the CIB by version. Events of one moment
 // keep their order: the tracker gives them sorted by key, so that their order of arrival does not
 // matter.
-func sortEvents(events []Event) []Event {
-	events = slices.Clone(events)
+func sortEvents(events []Event) {
 	slices.SortStableFunc(events, func(a, b Event) int {
 		// The initial state with the same time belongs to the new cluster.
 		other := compareBool(a.Kind != AnotherCluster, b.Kind != AnotherCluster)
@@ -83,7 +82,6 @@ func sortEvents(events []Event) []Event {
 		}
 	}
 	sortByVersion(events[begin:])
-	return events
 }
 
 // sortByVersion sorts the changes of the CIB by version. All other events keep their positions.
