@@ -288,7 +288,7 @@ func (t *translator) patchEvents(o observation, c cibPatch) []incident.Event {
 		t.cib.joining = !t.cib.members[t.node]
 		return markInitial(slices.DeleteFunc(events, t.isIncompleteOwnState), t.isPastWhileJoining)
 	}
-	return t.dropOutdatedLosses(events)
+	return slices.DeleteFunc(events, func(e incident.Event) bool { return t.isOutdatedLoss(e, o.received) })
 }
 
 // applyChanges stores changes of the CIB, and returns their events. version is the version of the

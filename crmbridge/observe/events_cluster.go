@@ -84,6 +84,20 @@ type corosyncView struct {
 	members []uint32      // nil before the first membership
 	quorate *bool         // nil before the first quorum event
 	hold    time.Duration // corosync.Settings.Hold
+	// mergedAt is when nodes last joined the partition of this node while it was quorate. stayed are the
+	// members of that partition that have not left since; none after a loss of quorum.
+	mergedAt time.Time
+	stayed   []uint32
+}
+
+// storeMembers stores the membership that Corosync reported at a time.
+func (v *corosyncView) storeMembers(members []uint32, at time.Time) {
+	isNew := func(id uint32) bool { return !slices.Contains(v.members, id) }
+	if v.quorate != nil && *v.quorate && slices.ContainsFunc(members, isNew) {
+		v.mergedAt, v.stayed = at, v.members
+	}
+	v.stayed = slices.DeleteFunc(v.stayed, func(id uint32) bool { return !slices.Contains(members, id) })
+	v.members = append([]uint32{}, members...)
 }
 
 // store stores the names of the nodes and the hold timer.
@@ -131,7 +145,10 @@ func (t *translator) membershipEvents(o observation, c corosync.Event) []inciden
 				add(incident.NodeLeft, v.nodeName(id), false)
 			}
 		}
-		v.members = append([]uint32{}, c.Members...)
+		v.storeMembers(c.Members, o.received)
+		if isReconnect {
+			v.stayed = nil // any node may have left in between
+		}
 	case corosync.QuorumChanged:
 		t.consumeReconnect(sourceQuorum, true) // quorum is the last message of the initial state
 		if v.quorate != nil && *v.quorate == c.Quorate {
@@ -140,6 +157,8 @@ func (t *translator) membershipEvents(o observation, c corosync.Event) []inciden
 		kind := incident.QuorumLost
 		if c.Quorate {
 			kind = incident.QuorumGained
+		} else {
+			v.stayed = nil
 		}
 		add(kind, t.node, v.quorate == nil)
 		v.quorate = &c.Quorate

@@ -2,6 +2,7 @@ package observe
 
 import (
 	"slices"
+	"time"
 
 	"holdfast/cib"
 	"holdfast/crmbridge/incident"
@@ -104,24 +105,19 @@ func (t *translator) isIncompleteOwnState(e incident.Event) bool {
 	return t.cib.noDC && e.Node == t.node && e.IsLoss()
 }
 
-// dropOutdatedLosses removes the lost nodes from the events of a patchset if they are a majority
-// that includes this node. When two partitions merge, the DC of the smaller one can still write the
-// membership that it had before. But the nodes of the larger one have served clients all the time.
-// A loss that Corosync confirms stays.
-func (t *translator) dropOutdatedLosses(events []incident.Event) []incident.Event {
-	var lost []string
-	for _, e := range events {
-		if e.IsLoss() {
-			lost = append(lost, e.Node)
-		}
-	}
-	if 2*len(lost) <= len(t.cib.names) || !slices.Contains(lost, t.node) {
-		return events
-	}
-	return slices.DeleteFunc(events, func(e incident.Event) bool {
-		isNode := func(id uint32) bool { return t.corosync.names[id] == e.Node }
-		return e.IsLoss() && slices.ContainsFunc(t.corosync.members, isNode)
-	})
+// maxMergeTime is how long after a merge of partitions a DC may still write its former membership.
+const maxMergeTime = 5 * time.Second
+
+// isOutdatedLoss reports whether an event that was received at a time is the loss of a node that
+// has not left the quorate partition of this node. When two partitions merge, the DC of the one
+// without quorum can still write the membership that it had before, in one change of the CIB or in
+// several. At other times every loss counts, because the CIB can report it before Corosync does. So
+// does the loss of a fenced node.
+func (t *translator) isOutdatedLoss(e incident.Event, received time.Time) bool {
+	v := &t.corosync
+	isNode := func(id uint32) bool { return v.names[id] == e.Node }
+	isMerging := received.Sub(v.mergedAt) <= maxMergeTime
+	return e.IsLoss() && e.State.Expected != "down" && isMerging && slices.ContainsFunc(v.stayed, isNode)
 }
 
 // markInitial marks the events for which old returns true as initial state, and drops the failed

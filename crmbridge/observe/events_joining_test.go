@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"holdfast/cib"
+	"holdfast/crmbridge/corosync"
 	"holdfast/crmbridge/incident"
 )
 
@@ -65,36 +66,49 @@ func TestEventsOfAnotherCluster(t *testing.T) {
 // TestStatesOfAMinority: after a flapping link, the DC of the smaller partition reports the nodes of
 // the larger one as lost. They have never left each other.
 func TestStatesOfAMinority(t *testing.T) {
-	three, five := []string{"db1", "db2", "db3"}, []string{"db1", "db2", "db3", "db4", "db5"}
+	type nodes = []uint32
+	merge, mergeOfFive := []nodes{{1, 3}, {1, 2, 3}}, []nodes{{1, 3, 4}, {1, 2, 3, 4, 5}}
 	for _, c := range []struct {
 		name        string
-		nodes, lost []string
-		left        string // the Corosync membership
-		want        int    // events on db1
+		memberships []nodes       // of Corosync on db1
+		after       time.Duration // from them to the changes of the CIB
+		lost        []nodes       // in each change of the CIB
+		expected    string        // the expected state of the lost nodes
+		want        int           // events on db1
 	}{
-		{"a majority with this node", three, []string{"db1", "db3"}, "", 0},
-		{"a majority of five with this node", five, []string{"db1", "db3", "db4"}, "", 0},
-		{"one of them is really lost", five, []string{"db1", "db3", "db4", "db5"}, "db5", 1},
-		{"this node has lost its peers", three, []string{"db2", "db3"}, "", 2},
-		{"the peers have lost this node", three, []string{"db1"}, "", 1},
-		{"a minority with this node", five, []string{"db1", "db3"}, "", 2},
+		{"a majority with this node", merge, time.Second, []nodes{{1, 3}}, "member", 0},
+		{"one node after another", merge, time.Second, []nodes{{3}, {1}}, "member", 0},
+		{"a majority of five with this node", mergeOfFive, time.Second, []nodes{{1, 3, 4}}, "member", 0},
+		{"one of them is really lost", append(mergeOfFive, nodes{1, 2, 3, 5}), time.Second, []nodes{{1, 3, 4}}, "member", 1},
+		{"one of them was fenced", merge, time.Second, []nodes{{3}}, "down", 1},
+		{"the node that has returned", merge, time.Second, []nodes{{2}}, "member", 1},
+		{"a later loss, which the CIB reports first", merge, time.Minute, []nodes{{3}}, "member", 1},
+		{"this node has lost its peers", []nodes{{1, 2, 3}}, time.Second, []nodes{{2, 3}}, "member", 2},
+		{"the peers have lost this node", []nodes{{1}, {1, 2, 3}}, time.Second, []nodes{{1}}, "member", 1},
+		{"the peers have lost this node after a merge", append(merge, nodes{1}, nodes{1, 2, 3}), time.Second, []nodes{{1}}, "member", 1},
+		{"a minority with this node", []nodes{{1, 3}, {1, 2, 3, 4, 5}}, time.Second, []nodes{{1, 3}}, "member", 2},
 	} {
 		translator := newTranslator("db1", fakeMachine{})
-		var patch cibPatch
-		translator.corosync.names = map[uint32]string{}
-		for id, node := range c.nodes {
-			translator.corosync.names[uint32(id)] = node
-			if node != c.left {
-				translator.corosync.members = append(translator.corosync.members, uint32(id))
-			}
-			member := cib.NodeState{ID: node, Name: node, Member: true, Online: true, Join: "member", Expected: "member"}
-			translator.cib.store(member)
-			if slices.Contains(c.lost, node) {
-				lost := cib.NodeState{ID: node, Name: node, Join: "down", Expected: "member"}
-				patch.changes = append(patch.changes, cib.Change{Before: member, After: lost})
-			}
+		translator.corosync.names = map[uint32]string{1: "db1", 2: "db2", 3: "db3", 4: "db4", 5: "db5"}
+		at := observation{source: sourceQuorum, received: time.Now()}
+		size := int(slices.Max(slices.Concat(c.memberships...)))
+		for _, members := range c.memberships {
+			translator.membershipEvents(at, corosync.Event{Kind: corosync.Membership, Members: members})
+			translator.membershipEvents(at, corosync.Event{Kind: corosync.QuorumChanged, Quorate: 2*len(members) > size})
 		}
-		events := translator.patchEvents(observation{source: sourceCIB, received: time.Now(), what: patch}, patch)
+		at = observation{source: sourceCIB, received: at.received.Add(c.after)}
+		var events []incident.Event
+		for _, lost := range c.lost {
+			var patch cibPatch
+			for _, id := range lost {
+				node := translator.corosync.names[id]
+				patch.changes = append(patch.changes, cib.Change{
+					Before: cib.NodeState{ID: node, Name: node, Member: true, Online: true, Join: "member", Expected: "member"},
+					After:  cib.NodeState{ID: node, Name: node, Join: "down", Expected: c.expected},
+				})
+			}
+			events = append(events, translator.patchEvents(at, patch)...)
+		}
 		if len(events) != c.want {
 			t.Errorf("%s: got the events %v, want %d", c.name, events, c.want)
 		}
