@@ -31,7 +31,7 @@ func agentDefinition(a *agent) *ocf.Agent {
 			{Name: "promote", Timeout: time.Hour, Run: a.actionFunc((*call).promote), IgnoreInvalidParameters: true},
 			{Name: "demote", Timeout: 120 * time.Second, Run: a.actionFunc((*call).demote), IgnoreInvalidParameters: true},
 			{Name: "reload", Timeout: 20 * time.Second, Run: reload, IgnoreInvalidParameters: true},
-			{Name: moveAddressesAction, Run: a.actionFunc((*call).moveFloatingIPs), IgnoreInvalidParameters: true, Hidden: true},
+			{Name: moveFloatingIPsAction, Run: a.actionFunc((*call).moveFloatingIPs), IgnoreInvalidParameters: true, Hidden: true},
 			{Name: "validate-all", Timeout: 5 * time.Second, Run: a.actionFunc((*call).validateAll)},
 		},
 	}

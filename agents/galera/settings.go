@@ -105,7 +105,7 @@ func (s *settings) serverOptions() mariadb.Options {
 		o.Config = s.config
 	}
 	if program, err := os.Executable(); err == nil {
-		o.BeforeStop = []string{"/usr/bin/env", "OCF_RESOURCE_INSTANCE=" + s.resource, program, moveAddressesAction}
+		o.BeforeStop = []string{"/usr/bin/env", "OCF_RESOURCE_INSTANCE=" + s.resource, program, moveFloatingIPsAction}
 	}
 	return o
 }

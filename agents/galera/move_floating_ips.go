@@ -10,25 +10,25 @@ import (
 	"holdfast/ocf"
 )
 
-// moveAddressesAction is the action that systemd runs before it stops the server (see
+// moveFloatingIPsAction is the action that systemd runs before it stops the server (see
 // [mariadb.Options]). Pacemaker does not use it: the agent stops the server with a signal.
-const moveAddressesAction = "move-floating-ips"
+const moveFloatingIPsAction = "move-floating-ips"
 
 // healthStopping is the health of a server that an administrator stops with systemctl, or apt during an
 // upgrade of the package.
 const healthStopping = "mariadb.service is being stopped"
 
 const (
-	// moveAddressesTimeout is the longest time by which moveFloatingIPs delays the stop of the server.
-	moveAddressesTimeout = 3 * time.Second
-	moveAddressesPoll    = 50 * time.Millisecond
+	// moveFloatingIPsTimeout is the longest time by which moveFloatingIPs delays the stop of the server.
+	moveFloatingIPsTimeout = 3 * time.Second
+	moveFloatingIPsPoll    = 50 * time.Millisecond
 )
 
 // moveFloatingIPs publishes healthStopping, and returns when Pacemaker has moved the floating IPs to
 // other nodes. Otherwise clients would have no server until it has stopped, and Pacemaker has noticed
 // this. Errors are only logged, because the server stops in any case.
 func (c *call) moveFloatingIPs(ctx context.Context) (ocf.Code, error) {
-	ctx, cancel := context.WithTimeout(ctx, moveAddressesTimeout)
+	ctx, cancel := context.WithTimeout(ctx, moveFloatingIPsTimeout)
 	defer cancel()
 	if err := c.awaitMove(ctx); err != nil {
 		c.log.Warn("the floating IPs did not move before the stop of the server; clients have no server until Pacemaker moves the floating IPs", "error", err)
@@ -54,7 +54,7 @@ func (c *call) awaitMove(ctx context.Context) error {
 	// Also without a floating IP on this node: none may move here now.
 	c.publishHealth(ctx, health{text: healthStopping, unfit: true})
 	for addresses := floatingIPs(s, c.node); len(c.fitPeers(s)) > 0 && !areElsewhere(s, addresses, c.node); {
-		if err := c.clock.Sleep(ctx, moveAddressesPoll); err != nil {
+		if err := c.clock.Sleep(ctx, moveFloatingIPsPoll); err != nil {
 			return fmt.Errorf("wait for %s: %w", strings.Join(addresses, ", "), err)
 		}
 		if s, err = c.status(ctx); err != nil {

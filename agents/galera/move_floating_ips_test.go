@@ -42,13 +42,13 @@ func TestMoveFloatingIPs(t *testing.T) {
 			}
 			test.change(s)
 			begin := s.now
-			if code, reason := s.runAction("db1", moveAddressesAction); code != ocf.Success {
+			if code, reason := s.runAction("db1", moveFloatingIPsAction); code != ocf.Success {
 				t.Errorf("exit status %v, reason %q", code, reason)
 			}
 			if s.floatingIP != test.want {
 				t.Errorf("the floating IP is on %s, want %s", s.floatingIP, test.want)
 			}
-			if took := s.now.Sub(begin); took > 2*moveAddressesTimeout {
+			if took := s.now.Sub(begin); took > 2*moveFloatingIPsTimeout {
 				t.Errorf("the stop of the server was delayed by %v", took)
 			}
 			if unfit := s.attrs["db1"]["galera-unfit"] == "true"; unfit != test.unfit {
@@ -68,7 +68,7 @@ func TestMonitorOfServerBeingStopped(t *testing.T) {
 	db1.freeSpace = 0
 	s.runPromotedMonitor("db1")
 	message, cleared := db1.statusMessage, db1.failuresCleared
-	s.runAction("db1", moveAddressesAction)
+	s.runAction("db1", moveFloatingIPsAction)
 	db1.stopping = true
 	s.runPromotedMonitor("db1")
 	if message == "" || db1.statusMessage != message || db1.failuresCleared != cleared || s.attrs["db1"]["galera-unfit"] != "true" {
