@@ -261,7 +261,7 @@ func (h host) replaceDirectories(ctx context.Context, r *restoration, isUndo boo
 	for _, replacement := range r.Replacements {
 		// An interrupted replacement may have moved the new content already.
 		if _, err := os.Stat(replacement.source(isUndo)); err != nil && r.Step != replacing {
-			return fmt.Errorf("find the data that the server would get: %w", err)
+			return fmt.Errorf("find the directory that is to replace the data of the server: %w", err)
 		}
 	}
 	if r.Step == finished {

@@ -43,7 +43,7 @@ type Fact struct {
 	How      string    `json:"how,omitempty"`
 }
 
-// point converts a fact to a point in a record.
+// point returns the time of a fact, and how that time is known.
 func (f Fact) point() Point { return Point{At: f.At, Basis: f.Basis, How: f.How} }
 
 // ends reports whether this fact shows the end of a failure: what failed works again, or the

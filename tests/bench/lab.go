@@ -69,8 +69,9 @@ func measureActions(ctx context.Context, l *lab.Lab, opts options, progress io.W
 	return samples, nil
 }
 
-// prepareNode prepares the node testbed.Database for both series, and copies this program to it. It
-// stops crmbridge there, and powers the other nodes off, so that they use no CPU time.
+// prepareNode prepares the node testbed.Database for measuring the agents of the floating IP and of the
+// server, and copies this program to it. It stops crmbridge there, and powers the other nodes off, so
+// that they use no CPU time.
 func prepareNode(ctx context.Context, l *lab.Lab) error {
 	for _, n := range lab.Nodes() {
 		if n.Name == testbed.Database {

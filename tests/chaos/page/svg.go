@@ -19,12 +19,13 @@ func number(v float64) string {
 	return strings.TrimSuffix(strings.TrimRight(strconv.FormatFloat(v, 'f', 2, 64), "0"), ".")
 }
 
-func pct(v float64) string { return number(v) + "%" }
+// formatPercent formats a value from 0 to 100 as a length in SVG.
+func formatPercent(v float64) string { return number(v) + "%" }
 
 // rect draws a rectangle. x and width are percentages, y and height are pixels. title is the
 // tooltip, or "" for none.
 func (d *drawing) rect(class string, x, y, width, height float64, title string) {
-	fmt.Fprintf(d, `<rect class="%s" x="%s" y="%s" width="%s" height="%s"`, class, pct(x), number(y), pct(width), number(height))
+	fmt.Fprintf(d, `<rect class="%s" x="%s" y="%s" width="%s" height="%s"`, class, formatPercent(x), number(y), formatPercent(width), number(height))
 	if title == "" {
 		d.WriteString("/>")
 		return
@@ -34,12 +35,12 @@ func (d *drawing) rect(class string, x, y, width, height float64, title string) 
 
 // line draws a line. x1 and x2 are percentages, y1 and y2 are pixels.
 func (d *drawing) line(class string, x1, y1, x2, y2 float64) {
-	fmt.Fprintf(d, `<line class="%s" x1="%s" y1="%s" x2="%s" y2="%s"/>`, class, pct(x1), number(y1), pct(x2), number(y2))
+	fmt.Fprintf(d, `<line class="%s" x1="%s" y1="%s" x2="%s" y2="%s"/>`, class, formatPercent(x1), number(y1), formatPercent(x2), number(y2))
 }
 
 // text writes s at x percent and dx pixels from there.
 func (d *drawing) text(class string, x, dx, y float64, s string) {
-	fmt.Fprintf(d, `<text class="%s" x="%s" y="%s"`, class, pct(x), number(y))
+	fmt.Fprintf(d, `<text class="%s" x="%s" y="%s"`, class, formatPercent(x), number(y))
 	if dx != 0 {
 		fmt.Fprintf(d, ` dx="%s"`, number(dx))
 	}
@@ -63,12 +64,12 @@ func (d *drawing) rowName(class string, y float64, name string) {
 // tooltip.
 func (d *drawing) circle(class string, x, y, radius float64, title string) {
 	fmt.Fprintf(d, `<circle class="%s" cx="%s" cy="%s" r="%s"><title>%s</title></circle>`,
-		class, pct(x), number(y), number(radius), html.EscapeString(title))
+		class, formatPercent(x), number(y), number(radius), html.EscapeString(title))
 }
 
 // group draws content whose coordinates are pixels relative to a position.
 func (d *drawing) group(x, y float64, class, content string) {
-	fmt.Fprintf(d, `<svg class="%s" x="%s" y="%s" overflow="visible">%s</svg>`, class, pct(x), number(y), content)
+	fmt.Fprintf(d, `<svg class="%s" x="%s" y="%s" overflow="visible">%s</svg>`, class, formatPercent(x), number(y), content)
 }
 
 // drawStretched draws paths with x coordinates from 0 to 1000, stretched to the width of the plot.
