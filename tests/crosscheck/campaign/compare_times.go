@@ -29,9 +29,7 @@ func (c *comparison) compareTimes(limits Limits) {
 	if added := floatingIPMoved(*r); r.From != r.To && !moved.IsZero() && added.Known() {
 		c.comparePeriod(FloatingIPMoved, r, moved, moved, added, limits)
 	}
-	if g := c.matchingGap(); g != (gap{}) {
-		c.compareServiceBack(r, g, limits)
-	}
+	c.compareServiceBack(limits)
 }
 
 // compareOccurrence compares when the fault took effect. It does nothing if chaos did not measure
@@ -61,7 +59,7 @@ func effectTime(r incident.Record) incident.Point {
 // floatingIPMoved returns when the floating IP was first added on another node, even if it moved on
 // from there. Chaos measures the same: the first ARP reply.
 func floatingIPMoved(r incident.Record) incident.Point {
-	added := longestInterruption(r).Address
+	added := longestInterruption(r.Interruptions).Address
 	for _, p := range r.Steps {
 		if p.Name == incident.PhaseAddress && p.Node != r.From && p.End.Before(added.At) && !p.Failed {
 			added = incident.Point{At: p.End, Basis: p.Basis, How: p.Note}
@@ -72,9 +70,15 @@ func floatingIPMoved(r incident.Record) incident.Point {
 
 // compareServiceBack compares when the service was back, and stores the differences. The service
 // was back at some time during the first write after which none failed. So it adds a disagreement
-// only if crmbridge's time is before or after this write by more than the limit.
-func (c *comparison) compareServiceBack(r *incident.Record, g gap, limits Limits) {
-	recorded := longestInterruption(*r).To
+// only if crmbridge's time is before or after this write by more than the limit. It does
+// nothing if chaos measured no interruption at that time.
+func (c *comparison) compareServiceBack(limits Limits) {
+	r := c.interruptionRecord
+	longest := longestInterruption(c.joinInterruptions(*r, limits))
+	g, recorded := c.matchingGap(longest), longest.To
+	if g == (gap{}) {
+		return
+	}
 	c.differences[ServiceBack] = append(c.differences[ServiceBack], recorded.At.Sub(g.to))
 	off := distanceOutside(recorded.At, g.backAfter, g.backBefore)
 	c.differences[ServiceBackError] = append(c.differences[ServiceBackError], off)
@@ -107,17 +111,37 @@ func distanceOutside(at, from, to time.Time) time.Duration {
 	return 0
 }
 
-// matchingGap returns the measured interruption or pause that overlaps most with the longest
-// interruption in the record, or the zero gap.
-func (c *comparison) matchingGap() gap {
-	recorded := longestInterruption(*c.interruptionRecord)
+// matchingGap returns the measured interruption or pause that overlaps most with a recorded
+// interruption, or the zero gap.
+func (c *comparison) matchingGap(recorded incident.Interruption) gap {
 	return c.overlappingGap(recorded.From.At, recorded.To.At)
 }
 
-// longestInterruption returns the longest interruption of a record, or the zero value.
-func longestInterruption(r incident.Record) incident.Interruption {
-	var longest incident.Interruption
+// joinInterruptions returns the interruptions of a record as chaos counts them. chaos measures one
+// interruption if the service is back for less than interruptionThreshold in between. So two
+// recorded interruptions become one if they match the same measured one, and the time between them
+// is below this threshold plus the limit. This time is not compared with the client's answers.
+func (c *comparison) joinInterruptions(r incident.Record, limits Limits) []incident.Interruption {
+	var joined []incident.Interruption
 	for _, i := range r.Interruptions {
+		if n := len(joined); n > 0 {
+			last, g := &joined[n-1], c.matchingGap(i)
+			between := i.From.At.Sub(last.To.At)
+			isBrief := between >= 0 && between < interruptionThreshold+limits.Difference
+			if isBrief && g != (gap{}) && g == c.matchingGap(*last) {
+				last.To = i.To
+				continue
+			}
+		}
+		joined = append(joined, i)
+	}
+	return joined
+}
+
+// longestInterruption returns the longest of all interruptions, or the zero value.
+func longestInterruption(all []incident.Interruption) incident.Interruption {
+	var longest incident.Interruption
+	for _, i := range all {
 		if i.Length() > longest.Length() {
 			longest = i
 		}
@@ -129,11 +153,11 @@ func longestInterruption(r incident.Record) incident.Interruption {
 // measured length. It does nothing if the record has no interruption.
 func (c *comparison) compareLongestInterruption(limits Limits) {
 	r := c.interruptionRecord
-	recorded := longestInterruption(*r).Length()
+	i := longestInterruption(c.joinInterruptions(*r, limits))
+	g, recorded := c.matchingGap(i), i.Length()
 	if recorded == 0 {
 		return
 	}
-	g := c.matchingGap()
 	c.differences[Interruption] = append(c.differences[Interruption], recorded-g.length())
 	if d := distanceOutside(g.from.Add(recorded), g.backAfter, g.backBefore); d.Abs() > limits.Difference {
 		shortest, longest := g.backAfter.Sub(g.from), g.backBefore.Sub(g.from)
@@ -167,11 +191,12 @@ func (c *comparison) checkMissingInterruptions(all []incident.Record) {
 // compareLongestInterruption has already compared the longest one of interruptionRecord.
 func (c *comparison) checkExtraInterruptions(limits Limits) {
 	for _, r := range c.records {
-		for _, i := range r.Interruptions {
-			if c.interruptionRecord != nil && r.ID == c.interruptionRecord.ID && i == longestInterruption(r) {
+		joined := c.joinInterruptions(r, limits)
+		for _, i := range joined {
+			if c.interruptionRecord != nil && r.ID == c.interruptionRecord.ID && i == longestInterruption(joined) {
 				continue
 			}
-			g := c.overlappingGap(i.From.At, i.To.At)
+			g := c.matchingGap(i)
 			if d := i.Length() - g.length(); d > limits.Difference {
 				c.addDisagreement(extraInterruption, r.ID, formatMilliseconds(g.length()),
 					fmt.Sprintf("%s, %s, recorded by %s", formatMilliseconds(i.Length()), formatCause(r), strings.Join(r.Observers, " ")), d)

@@ -109,6 +109,42 @@ func TestShortServiceWithinInterruption(t *testing.T) {
 	}
 }
 
+// In TestTwoInterruptionsInQuickSuccession, writes fail from second 100 to 104, except for a short
+// time from second 102. The record has two interruptions, whether chaos measures one or two.
+func TestTwoInterruptionsInQuickSuccession(t *testing.T) {
+	for _, x := range []struct {
+		name               string
+		measured, recorded result.Milliseconds // how long the service is back
+		want               []string
+	}{
+		{"chaos measures one", 70, 70, nil},
+		{"chaos measures one, the record is slightly above the threshold", 90, 120, nil},
+		{"chaos measures two, the record is slightly below the threshold", 110, 90, nil},
+		{"chaos measures one, the record has too much service", 70, 400, []string{string(Interruption), string(ServiceBack)}},
+		{"chaos measures one, the recorded ones overlap", 70, -1000, []string{string(Interruption)}},
+	} {
+		t.Run(x.name, func(t *testing.T) {
+			f, r := powerCut(), nodeLostRecord()
+			f.Marks = f.Marks[:2]
+			var dots []result.Dot
+			for ms := f.From; ms < 8000; ms += 10 {
+				d := result.Dot{At: ms, Verdict: "acknowledged"}
+				if ms > 0 && ms < 2000 || ms > 2000+x.measured && ms < 4000 {
+					d.Verdict, d.Latency = "indeterminate", 250
+				}
+				dots = append(dots, d)
+			}
+			f.Clients[0].Dots, f.To = dots, 8000
+			again, back := incident.Point{At: second(102).Add(x.recorded.Duration())}, pointAt(104)
+			r.Interruptions = append(r.Interruptions, incident.Interruption{From: again, Address: back, To: back})
+			report := compareOne(t, f, r)
+			if got := kindsOf(report); !slices.Equal(got, x.want) {
+				t.Errorf("got %q, want %q: %+v", got, x.want, report.Disagreements)
+			}
+		})
+	}
+}
+
 // TestOccurrenceOfPlannedMove checks that the occurrence of a planned action is when its change was
 // in the CIB, and not when Pacemaker interrupted the service.
 func TestOccurrenceOfPlannedMove(t *testing.T) {
