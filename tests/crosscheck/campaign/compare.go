@@ -79,7 +79,6 @@ func compareRepetition(p repetition, data Campaign, limits Limits) comparison {
 	if p.faultRecord != nil {
 		c.checkObservers(data.Revisions)
 		c.compareTimes(limits)
-		c.compareLongestInterruption(limits)
 	}
 	c.checkMissingInterruptions(data.Records)
 	c.checkUnexplainedRecords()

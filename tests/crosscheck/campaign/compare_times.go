@@ -14,8 +14,8 @@ import (
 // without a failure.
 const MinInterruption = 250 * time.Millisecond
 
-// compareTimes compares when the fault took effect, when the floating IP moved and when the service
-// was back.
+// compareTimes compares when the fault took effect, when the floating IP moved, and the end and the
+// length of the longest interruption.
 func (c *comparison) compareTimes(limits Limits) {
 	c.compareOccurrence(limits)
 	r := c.interruptionRecord
@@ -29,7 +29,10 @@ func (c *comparison) compareTimes(limits Limits) {
 	if added := floatingIPMoved(*r); r.From != r.To && !moved.IsZero() && added.Known() {
 		c.comparePeriod(FloatingIPMoved, r, moved, moved, added, limits)
 	}
-	c.compareServiceBack(limits)
+	longest := longestInterruption(c.joinInterruptions(*r, limits))
+	measured := c.matchingGap(longest)
+	c.compareServiceBack(longest.To, measured, limits)
+	c.compareLength(longest.Length(), measured, limits)
 }
 
 // compareOccurrence compares when the fault took effect. It does nothing if chaos did not measure
@@ -72,10 +75,7 @@ func floatingIPMoved(r incident.Record) incident.Point {
 // was back at some time during the first write after which none failed. So it adds a disagreement
 // only if crmbridge's time is before or after this write by more than the limit. It does
 // nothing if chaos measured no interruption at that time.
-func (c *comparison) compareServiceBack(limits Limits) {
-	r := c.interruptionRecord
-	longest := longestInterruption(c.joinInterruptions(*r, limits))
-	g, recorded := c.matchingGap(longest), longest.To
+func (c *comparison) compareServiceBack(recorded incident.Point, g gap, limits Limits) {
 	if g == (gap{}) {
 		return
 	}
@@ -83,7 +83,8 @@ func (c *comparison) compareServiceBack(limits Limits) {
 	off := distanceOutside(recorded.At, g.backAfter, g.backBefore)
 	c.differences[ServiceBackError] = append(c.differences[ServiceBackError], off)
 	if off.Abs() > limits.Difference {
-		c.addDisagreement(string(ServiceBack), r.ID, formatPeriod(g.backAfter, g.backBefore), formatPoint(recorded), off)
+		c.addDisagreement(string(ServiceBack), c.interruptionRecord.ID,
+			formatPeriod(g.backAfter, g.backBefore), formatPoint(recorded), off)
 	}
 }
 
@@ -119,8 +120,8 @@ func (c *comparison) matchingGap(recorded incident.Interruption) gap {
 
 // joinInterruptions returns the interruptions of a record as chaos counts them. chaos measures one
 // interruption if the service is back for less than interruptionThreshold in between. So two
-// recorded interruptions become one if they match the same measured one, and the time between them
-// is below this threshold plus the limit. This time is not compared with the client's answers.
+// recorded interruptions become one if they match the same measured one, the time between them is
+// below this threshold, and a write was acknowledged in this time. Both allow for the limit.
 func (c *comparison) joinInterruptions(r incident.Record, limits Limits) []incident.Interruption {
 	var joined []incident.Interruption
 	for _, i := range r.Interruptions {
@@ -128,7 +129,9 @@ func (c *comparison) joinInterruptions(r incident.Record, limits Limits) []incid
 			last, g := &joined[n-1], c.matchingGap(i)
 			between := i.From.At.Sub(last.To.At)
 			isBrief := between >= 0 && between < interruptionThreshold+limits.Difference
-			if isBrief && g != (gap{}) && g == c.matchingGap(*last) {
+			isSameGap := g != (gap{}) && g == c.matchingGap(*last)
+			if isBrief && isSameGap &&
+				c.isAcknowledgedBetween(last.To.At.Add(-limits.Difference), i.From.At.Add(limits.Difference)) {
 				last.To = i.To
 				continue
 			}
@@ -149,19 +152,12 @@ func longestInterruption(all []incident.Interruption) incident.Interruption {
 	return longest
 }
 
-// compareLongestInterruption compares the length of the longest interruption in the record with the
-// measured length. It does nothing if the record has no interruption.
-func (c *comparison) compareLongestInterruption(limits Limits) {
-	r := c.interruptionRecord
-	i := longestInterruption(c.joinInterruptions(*r, limits))
-	g, recorded := c.matchingGap(i), i.Length()
-	if recorded == 0 {
-		return
-	}
+// compareLength compares the length of a recorded interruption with that of the measured one.
+func (c *comparison) compareLength(recorded time.Duration, g gap, limits Limits) {
 	c.differences[Interruption] = append(c.differences[Interruption], recorded-g.length())
 	if d := distanceOutside(g.from.Add(recorded), g.backAfter, g.backBefore); d.Abs() > limits.Difference {
 		shortest, longest := g.backAfter.Sub(g.from), g.backBefore.Sub(g.from)
-		c.addDisagreement(string(Interruption), r.ID,
+		c.addDisagreement(string(Interruption), c.interruptionRecord.ID,
 			formatMilliseconds(shortest)+" to "+formatMilliseconds(longest), formatMilliseconds(recorded), d)
 	}
 }
@@ -188,7 +184,7 @@ func (c *comparison) checkMissingInterruptions(all []incident.Record) {
 
 // checkExtraInterruptions adds a disagreement for each recorded interruption that is longer than
 // the measured one by more than the limit. If none was measured, its length counts as 0.
-// compareLongestInterruption has already compared the longest one of interruptionRecord.
+// compareTimes has already compared the longest one of interruptionRecord.
 func (c *comparison) checkExtraInterruptions(limits Limits) {
 	for _, r := range c.records {
 		joined := c.joinInterruptions(r, limits)

@@ -76,16 +76,35 @@ func (m measurement) mark(name string) time.Time {
 	return time.Time{}
 }
 
+// newConnectionWrites returns the writes of the client that opens a new connection for each. found
+// is false if there was no such client.
+func newConnectionWrites(f result.Fault) (writes []result.Dot, found bool) {
+	i := slices.IndexFunc(f.Clients, func(c result.Client) bool { return c.Kind == "new-connection" })
+	if i < 0 {
+		return nil, false
+	}
+	return f.Clients[i].Dots, true
+}
+
+// isAcknowledgedBetween reports whether the client with new connections got an acknowledgement in a
+// period.
+func (m measurement) isAcknowledgedBetween(from, to time.Time) bool {
+	writes, _ := newConnectionWrites(m.Fault)
+	return slices.ContainsFunc(writes, func(d result.Dot) bool {
+		return d.Verdict == "acknowledged" && distanceOutside(m.timeAt(d.At+d.Latency), from, to) == 0
+	})
+}
+
 // interruptions returns the interruptions after the injection for the client that opens a new
 // connection for each write. It also returns the shorter times without an answer.
 func interruptions(f result.Fault) (gaps, pauses []gap) {
-	i := slices.IndexFunc(f.Clients, func(c result.Client) bool { return c.Kind == "new-connection" })
-	if i < 0 {
+	writes, found := newConnectionWrites(f)
+	if !found {
 		return nil, nil
 	}
 	var answers []outage.Answer
 	var failed []time.Duration // the starts of the failed writes
-	for _, d := range f.Clients[i].Dots {
+	for _, d := range writes {
 		start := (d.At - f.From).Duration()
 		if d.Verdict == "acknowledged" {
 			answers = append(answers, outage.Answer{Intended: start, At: start + d.Latency.Duration(), Node: d.Node})

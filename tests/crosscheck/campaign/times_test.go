@@ -88,22 +88,26 @@ func TestServiceBackWhileOtherWritesFail(t *testing.T) {
 	}
 }
 
+// powerCutWithShortService returns a power cut after which writes time out until the offset end,
+// except for the time service from second 102.
+func powerCutWithShortService(service, end result.Milliseconds) result.Fault {
+	f := powerCut()
+	f.Marks, f.Clients[0].Dots, f.To = f.Marks[:2], nil, 8000
+	for ms := f.From; ms < f.To; ms += 10 {
+		d := result.Dot{At: ms, Verdict: "acknowledged"}
+		if ms > 0 && ms < end && (ms < 2000 || ms > 2000+service) {
+			d.Verdict, d.Latency = "indeterminate", 250
+		}
+		f.Clients[0].Dots = append(f.Clients[0].Dots, d)
+	}
+	return f
+}
+
 // In TestShortServiceWithinInterruption, writes succeed for 20 ms in second 102, and again from
 // second 102.4. The interruption ends only then, so a record in which it ends in second 102 is
 // wrong.
 func TestShortServiceWithinInterruption(t *testing.T) {
-	f, r := powerCut(), nodeLostRecord()
-	f.Marks = f.Marks[:2]
-	var dots []result.Dot
-	for ms := f.From; ms < 8000; ms += 10 {
-		d := result.Dot{At: ms, Verdict: "acknowledged"}
-		if ms > 0 && ms < 2000 || ms > 2020 && ms < 2400 {
-			d.Verdict, d.Latency = "indeterminate", 250
-		}
-		dots = append(dots, d)
-	}
-	f.Clients[0].Dots, f.To = dots, 8000
-	report := compareOne(t, f, r)
+	report := compareOne(t, powerCutWithShortService(20, 2400), nodeLostRecord())
 	if got, want := kindsOf(report), []string{string(Interruption), string(ServiceBack)}; !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q: %+v", got, want, report.Disagreements)
 	}
@@ -121,20 +125,11 @@ func TestTwoInterruptionsInQuickSuccession(t *testing.T) {
 		{"chaos measures one, the record is slightly above the threshold", 90, 120, nil},
 		{"chaos measures two, the record is slightly below the threshold", 110, 90, nil},
 		{"chaos measures one, the record has too much service", 70, 400, []string{string(Interruption), string(ServiceBack)}},
+		{"no write succeeds, but the record has service", -10, 70, []string{string(Interruption), string(ServiceBack)}},
 		{"chaos measures one, the recorded ones overlap", 70, -1000, []string{string(Interruption)}},
 	} {
 		t.Run(x.name, func(t *testing.T) {
-			f, r := powerCut(), nodeLostRecord()
-			f.Marks = f.Marks[:2]
-			var dots []result.Dot
-			for ms := f.From; ms < 8000; ms += 10 {
-				d := result.Dot{At: ms, Verdict: "acknowledged"}
-				if ms > 0 && ms < 2000 || ms > 2000+x.measured && ms < 4000 {
-					d.Verdict, d.Latency = "indeterminate", 250
-				}
-				dots = append(dots, d)
-			}
-			f.Clients[0].Dots, f.To = dots, 8000
+			f, r := powerCutWithShortService(x.measured, 4000), nodeLostRecord()
 			again, back := incident.Point{At: second(102).Add(x.recorded.Duration())}, pointAt(104)
 			r.Interruptions = append(r.Interruptions, incident.Interruption{From: again, Address: back, To: back})
 			report := compareOne(t, f, r)
