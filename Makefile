@@ -102,7 +102,7 @@ cluster-test: ## run the end-to-end tests on the lab
 trixie-test: deb ## test a cluster of nodes with Debian 13; not in make test
 	@packaging/preflight test
 	$(call long-test,TestTrixie)
-load-test: deb ## test crmbridge while a large CIB changes 20,000 times; half an hour, not in make test; PUBLISH=1
+load-test: deb ## test crmbridge while a large CIB changes 20,000 times; 30 to 80 minutes, not in make test; PUBLISH=1
 	@packaging/preflight test
 	$(call long-test,TestCrmbridgeUnderLoad)
 false-alarms-test: deb ## disturb a healthy cluster for an hour; not in make test; DURATION=20m
