@@ -30,7 +30,8 @@ const smallGCache = "16M"
 
 // comparisonNote is for the results that were measured on a lab from startComparisonLab.
 const comparisonNote = "The running servers, Pacemaker, crmbridge and the client had a higher priority than the rest of the lab. " +
-	"The servers had GCACHE_SIZE=" + smallGCache + ", and their disks were not flushed. All Corosync processes shared one core."
+	"The servers had GCACHE_SIZE=" + smallGCache + ", and their disks were not flushed. " +
+	"All Corosync processes shared one core, and started without their real-time priority."
 
 // startComparisonLab starts a lab with crmbridge, whose nodes delay each other as little as possible.
 // Such a delay is an interruption for a client, but crmbridge has no event for it. The caller starts
@@ -43,6 +44,7 @@ func startComparisonLab(t *testing.T) *fixture {
 	f.prioritizeNodes(t)
 	f.disableFlushes(t)
 	f.pinCorosync(t)
+	f.delayRealTimePriority(t)
 	return f
 }
 
@@ -57,6 +59,20 @@ func (f *fixture) pinCorosync(t *testing.T) {
 		$pin "$(pidof corosync)"
 		mkdir -p /etc/systemd/system/corosync.service.d
 		printf '[Service]\nExecStartPost=+%s $MAINPID\n' "$pin" >/etc/systemd/system/corosync.service.d/core.conf
+		systemctl daemon-reload`
+	for _, node := range lab.NodeNames() {
+		f.run(t, node, "sh", "-ec", script)
+	}
+}
+
+// delayRealTimePriority gives Corosync its real-time priority only once it has started. It computes
+// for 0.3 s while it initializes Kronosnet, and the processes of the other nodes that wait for the
+// same core would stall for this time.
+func (f *fixture) delayRealTimePriority(t *testing.T) {
+	t.Helper()
+	const script = `mkdir -p /etc/systemd/system/corosync.service.d
+		printf '[Service]\nRestrictRealtime=yes\nExecStartPost=+/usr/bin/chrt --all-tasks --rr --pid 99 $MAINPID\n' \
+			>/etc/systemd/system/corosync.service.d/priority.conf
 		systemctl daemon-reload`
 	for _, node := range lab.NodeNames() {
 		f.run(t, node, "sh", "-ec", script)
