@@ -70,8 +70,11 @@ func (f *fixture) pinCorosync(t *testing.T) {
 // same core would stall for this time.
 func (f *fixture) delayRealTimePriority(t *testing.T) {
 	t.Helper()
+	// If Corosync cannot get the priority, it moves itself to the root control group. Its messages
+	// would then belong to no unit, and crmbridge would not read them.
 	const script = `mkdir -p /etc/systemd/system/corosync.service.d
-		printf '[Service]\nRestrictRealtime=yes\nExecStartPost=+/usr/bin/chrt --all-tasks --rr --pid 99 $MAINPID\n' \
+		printf '%s\n' '[Service]' RestrictRealtime=yes ProtectControlGroups=yes \
+			'ExecStartPost=+/usr/bin/chrt --all-tasks --rr --pid 99 $MAINPID' \
 			>/etc/systemd/system/corosync.service.d/priority.conf
 		systemctl daemon-reload`
 	for _, node := range lab.NodeNames() {
