@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"holdfast/tests/lab"
@@ -31,7 +32,7 @@ const smallGCache = "16M"
 // comparisonNote is for the results that were measured on a lab from startComparisonLab.
 const comparisonNote = "The running servers, Pacemaker, crmbridge and the client had a higher priority than the rest of the lab. " +
 	"The servers had GCACHE_SIZE=" + smallGCache + ", and their disks were not flushed. " +
-	"All Corosync processes shared one core, and started without their real-time priority."
+	"All Corosync processes shared one core. After a boot, they got their real-time priority only once they had started."
 
 // startComparisonLab starts a lab with crmbridge, whose nodes delay each other as little as possible.
 // Such a delay is an interruption for a client, but crmbridge has no event for it. The caller starts
@@ -43,43 +44,27 @@ func startComparisonLab(t *testing.T) *fixture {
 	f.installCrmbridge(t)
 	f.prioritizeNodes(t)
 	f.disableFlushes(t)
-	f.pinCorosync(t)
-	f.delayRealTimePriority(t)
+	f.restrictCorosync(t)
 	return f
 }
 
-// pinCorosync restricts Corosync on all nodes to the same core, also after a boot. When a node joins,
-// Corosync is busy on every node, and with its real-time priority it would take all cores of a
-// small machine from the servers. It is only restricted once it has started, so that its start does
-// not delay the token of the other nodes.
-func (f *fixture) pinCorosync(t *testing.T) {
+// restrictCorosync keeps Corosync, which has a real-time priority, from taking all cores of a small
+// machine from the servers.
+//
+// When a node joins, Corosync is busy on every node, so all its processes share one core. After a
+// boot, it gets this core and its priority only once it has started, because it computes for 0.3 s
+// while it initializes Kronosnet.
+func (f *fixture) restrictCorosync(t *testing.T) {
 	t.Helper()
-	const script = `core=$(grep Cpus_allowed_list /proc/self/status | grep -o '[0-9]*$')
-		pin="/usr/bin/taskset --all-tasks --cpu-list --pid $core"
-		$pin "$(pidof corosync)"
-		mkdir -p /etc/systemd/system/corosync.service.d
-		printf '[Service]\nExecStartPost=+%s $MAINPID\n' "$pin" >/etc/systemd/system/corosync.service.d/core.conf
-		systemctl daemon-reload`
-	for _, node := range lab.NodeNames() {
-		f.run(t, node, "sh", "-ec", script)
-	}
-}
-
-// delayRealTimePriority gives Corosync its real-time priority only once it has started. It computes
-// for 0.3 s while it initializes Kronosnet, and the processes of the other nodes that wait for the
-// same core would stall for this time.
-func (f *fixture) delayRealTimePriority(t *testing.T) {
-	t.Helper()
-	// If Corosync cannot get the priority, it moves itself to the root control group. Its messages
-	// would then belong to no unit, and crmbridge would not read them.
-	const script = `mkdir -p /etc/systemd/system/corosync.service.d
-		printf '%s\n' '[Service]' RestrictRealtime=yes ProtectControlGroups=yes \
-			'ExecStartPost=+/usr/bin/chrt --all-tasks --rr --pid 99 $MAINPID' \
-			>/etc/systemd/system/corosync.service.d/priority.conf
-		systemctl daemon-reload`
-	for _, node := range lab.NodeNames() {
-		f.run(t, node, "sh", "-ec", script)
-	}
+	core := f.run(t, "db1", "sh", "-ec", `grep Cpus_allowed_list /proc/self/status | grep -o '[0-9]*$'`)
+	pin := "/usr/bin/taskset --all-tasks --cpu-list --pid " + strings.TrimSpace(core)
+	f.configureUnit(t, "corosync.service", pin+` "$(pidof corosync)"`,
+		"RestrictRealtime=yes",
+		// If Corosync cannot get the priority, it moves itself to the root control group. Its
+		// messages would then belong to no unit, and crmbridge would not read them.
+		"ProtectControlGroups=yes",
+		"ExecStartPost=+"+pin+" $MAINPID",
+		"ExecStartPost=+/usr/bin/chrt --all-tasks --rr --pid 99 $MAINPID")
 }
 
 // disableFlushes makes the data disks behave like disks with a protected write cache, also after a
@@ -88,13 +73,20 @@ func (f *fixture) delayRealTimePriority(t *testing.T) {
 // become faster, so this is not for a lab that measures the speed of a failover.
 func (f *fixture) disableFlushes(t *testing.T) {
 	t.Helper()
-	const script = `remount='/bin/mount -o remount,nobarrier /var/lib/mysql'
-		$remount
-		mkdir -p /etc/systemd/system/mariadb.service.d
-		printf '[Service]\nExecStartPost=+%s\n' "$remount" >/etc/systemd/system/mariadb.service.d/flushes.conf
+	const remount = "/bin/mount -o remount,nobarrier /var/lib/mysql"
+	f.configureUnit(t, "mariadb.service", remount, "ExecStartPost=+"+remount)
+}
+
+// configureUnit changes a running service on all nodes with a shell command, and writes the settings
+// for its next starts into a drop-in.
+func (f *fixture) configureUnit(t *testing.T, unit, command string, settings ...string) {
+	t.Helper()
+	script := command + `
+		mkdir -p "/etc/systemd/system/$1.d"
+		printf '[Service]\n%s\n' "$2" >"/etc/systemd/system/$1.d/comparison.conf"
 		systemctl daemon-reload`
 	for _, node := range lab.NodeNames() {
-		f.run(t, node, "sh", "-ec", script)
+		f.run(t, node, "sh", "-ec", script, "sh", unit, strings.Join(settings, "\n"))
 	}
 }
 
