@@ -129,6 +129,7 @@ func (f *fixture) prepareBackups(t *testing.T) (node string) {
 type listedBackup struct {
 	ID, Kind string
 	Proven   bool
+	Counted  int `json:"counted_tables"`
 }
 
 // listBackups returns the backups in the store, the oldest first.

@@ -47,6 +47,12 @@ func testBackupUnderLoad(t *testing.T, f *fixture) {
 		}
 	}
 	f.checkBackups(t, node, "full", "full", "incremental")
+	// The first backup is older than the table of chaos.
+	for _, b := range f.listBackups(t, node)[1:] {
+		if b.Counted == 0 {
+			t.Errorf("the proof of the %s backup %s has compared the rows of no table", b.Kind, b.ID)
+		}
+	}
 }
 
 // fillOrders writes a row into shop.orders ten times a second for eight seconds, each in its own
