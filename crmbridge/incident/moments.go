@@ -140,10 +140,15 @@ func (r factLog) correctStop(f, previous Fact) Fact {
 
 // refutesReturn reports whether f shows that a node did not return with a running resource, as the fact
 // before states. The CIB then reports the resource as stopped, without a failure or the start of a
-// stop: the node has rebooted, or has stopped the resource while it had no quorum.
+// stop: the node has rebooted, or has stopped the resource while it had no quorum. Or the CIB
+// reports a loss that Corosync does not: the node is still joining, and this is its old state.
 func (r factLog) refutesReturn(f, before Fact) bool {
 	isReturn := before.Yes && before.Late
-	isStopped := f.Source == FromCIB && !f.Late && !f.Abrupt
+	if isReturn && f.isNodeLoss() {
+		_, isLostAgain := r.tokenStop(f.Node, before.At, f.At.Add(maxEstimateError))
+		return !isLostAgain
+	}
+	isStopped := f.Source == FromCIB && !f.Late
 	isStop := func(o Fact) bool { return o.Pending && o.At.After(before.At) && !o.At.After(f.At) }
 	return isReturn && isStopped && !slices.ContainsFunc(r.bySubject[f.Subject].ofNode(f.Node), isStop)
 }
