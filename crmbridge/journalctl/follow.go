@@ -22,8 +22,9 @@ type Filter struct {
 	// Units and Identifiers select entries of programs with one of these syslog identifiers in one
 	// of these units. Any process can use any identifier, but journald verifies the unit.
 	Units, Identifiers []string
-	// Messages selects additional entries by MESSAGE_ID, if root wrote them.
-	Messages []string
+	// RootIdentifiers and Messages select additional entries that root wrote, in any unit or in none:
+	// those with one of these syslog identifiers, and those with one of these values of MESSAGE_ID.
+	RootIdentifiers, Messages []string
 	// Fields are additional fields to return with these entries.
 	Fields []string
 }
@@ -41,12 +42,15 @@ func (f Filter) arguments(machineID string) []string {
 	// Without --merge, --follow only shows the boot that /proc names. In a container this can be
 	// the boot of the host, and nothing is shown. --merge also shows journals of other machines, so
 	// select this one.
-	here := []string{"_MACHINE_ID=" + machineID}
-	all := group(group(slices.Clone(here), "_SYSTEMD_UNIT", f.Units), "SYSLOG_IDENTIFIER", f.Identifiers)
-	if len(f.Messages) > 0 {
-		all = append(append(append(all, "+"), here...), group([]string{"_UID=0"}, "MESSAGE_ID", f.Messages)...)
+	here := "_MACHINE_ID=" + machineID
+	inUnits := group(group([]string{here}, "_SYSTEMD_UNIT", f.Units), "SYSLOG_IDENTIFIER", f.Identifiers)
+	orByRoot := func(field string, values []string) []string {
+		if len(values) == 0 {
+			return nil
+		}
+		return group([]string{"+", here, "_UID=0"}, field, values)
 	}
-	return all
+	return slices.Concat(inUnits, orByRoot("SYSLOG_IDENTIFIER", f.RootIdentifiers), orByRoot("MESSAGE_ID", f.Messages))
 }
 
 // command returns a journalctl command that prints the selected entries. options are additional

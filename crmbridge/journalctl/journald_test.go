@@ -30,7 +30,9 @@ func TestMain(m *testing.M) {
 	case len(os.Args) == 2 && os.Args[1] == checkArgument:
 		err = checkJournalctl(context.Background())
 	case len(os.Args) == 3 && os.Args[1] == writeArgument:
-		err = journal.Send(os.Args[2], journal.PriNotice, map[string]string{"MESSAGE_ID": messageID, "HOLDFAST_PROBE_ANSWER": "bad", "OTHER": "x"})
+		err = journal.Send(os.Args[2], journal.PriNotice, map[string]string{
+			"MESSAGE_ID": messageID, "SYSLOG_IDENTIFIER": "corosync", "HOLDFAST_PROBE_ANSWER": "bad", "OTHER": "x",
+		})
 	default:
 		os.Exit(m.Run())
 	}
@@ -40,8 +42,8 @@ func TestMain(m *testing.M) {
 	}
 }
 
-// TestWithJournald reads the journal of a real journald. Entries with the MESSAGE_ID are only selected if root
-// wrote them.
+// TestWithJournald reads the journal of a real journald. Entries from outside the units are only selected
+// if root wrote them.
 func TestWithJournald(t *testing.T) { journald.Run(t, checkArgument, "") }
 
 // checkJournalctl follows the journal, and writes entries until Follow returns one.
@@ -64,7 +66,7 @@ func checkJournalctl(ctx context.Context) error {
 			if l.Message != "written by root" || l.MessageID != messageID || len(l.Fields) != 1 || l.Fields["HOLDFAST_PROBE_ANSWER"] != "bad" {
 				return fmt.Errorf("received %+v", l)
 			}
-			return checkOldEntries(ctx, f)
+			return errors.Join(checkOldEntries(ctx, f), checkRootIdentifiers(ctx))
 		case err := <-ended:
 			return err
 		case <-time.After(100 * time.Millisecond):
@@ -90,6 +92,28 @@ func checkOldEntries(ctx context.Context, f Filter) error {
 	}
 	if l, found, err := NewestBefore(ctx, now.Add(-24*time.Hour)); err != nil || found {
 		return fmt.Errorf("the newest entry of yesterday is %+v (%v), %w", l, found, err)
+	}
+	return nil
+}
+
+// checkRootIdentifiers checks which entries from outside the unit an identifier selects.
+func checkRootIdentifiers(ctx context.Context) error {
+	for _, c := range []struct {
+		identifier, text string
+		want             bool
+	}{
+		{"corosync", "written by root", true},
+		{"corosync", "written by nobody", false},
+		{"another", "written by root", false},
+	} {
+		f := Filter{Units: []string{"corosync.service"}, Identifiers: []string{"corosync"}, RootIdentifiers: []string{c.identifier}}
+		_, found, err := Newest(ctx, f, c.text)
+		if err != nil {
+			return err
+		}
+		if found != c.want {
+			return fmt.Errorf("%+v selects %q: %t, want %t", f, c.text, found, c.want)
+		}
 	}
 	return nil
 }

@@ -77,11 +77,15 @@ func followClock(ctx context.Context, s *source) error {
 // followJournal sends new log messages of Pacemaker, Corosync and mariadbd, for events that they
 // only report there, and new entries of probes and agents, until ctx ends or journalctl exits. It
 // always returns an error. It also sends one older message, with Galera's settings. units are the
-// systemd units of these three services; their messages from other units are ignored.
+// systemd units of these three services; messages of Pacemaker and mariadbd from other units are
+// ignored.
 func followJournal(ctx context.Context, s *source, units []string) error {
 	filter := journalctl.Filter{
 		Units: units, Identifiers: logIdentifiers(), Messages: []string{probeEntry, serverEntry},
 		Fields: []string{probeAnswer, probeAt, probeName, serverEvent, serverAt},
+		// If Corosync cannot get its real-time priority, it moves itself to the root control group
+		// (corosync.conf(5), move_to_root_cgroup). Its messages then belong to no unit.
+		RootIdentifiers: []string{"corosync"},
 	}
 	searchCtx, cancel := context.WithTimeout(ctx, searchTimeout)
 	var wg sync.WaitGroup

@@ -60,8 +60,7 @@ func (f *fixture) restrictCorosync(t *testing.T) {
 	pin := "/usr/bin/taskset --all-tasks --cpu-list --pid " + strings.TrimSpace(core)
 	f.configureUnit(t, "corosync.service", pin+` "$(pidof corosync)"`,
 		"RestrictRealtime=yes",
-		// If Corosync cannot get the priority, it moves itself to the root control group. Its
-		// messages would then belong to no unit, and crmbridge would not read them.
+		// Without the priority, Corosync would otherwise leave the control group of its unit.
 		"ProtectControlGroups=yes",
 		"ExecStartPost=+"+pin+" $MAINPID",
 		"ExecStartPost=+/usr/bin/chrt --all-tasks --rr --pid 99 $MAINPID")
