@@ -54,6 +54,25 @@ func Status(ctx context.Context, c Config) (pacemaker.Status, error) {
 	return pacemaker.Status{}, fmt.Errorf("no node returned Pacemaker's status: %w", errors.Join(failures...))
 }
 
+// readFencings returns the local time of the last fencing of each node that was fenced. It reads the
+// history of all nodes that answer, because a node that has booted gets it from its peers only 5 to
+// 30 s after it has joined (te_trigger_stonith_history_sync in Pacemaker).
+func readFencings(ctx context.Context, c Config) map[string]time.Time {
+	last := map[string]time.Time{}
+	for i := range c.Nodes {
+		status, err := Status(ctx, Config{Target: c.Target, Nodes: c.Nodes[i : i+1]})
+		if err != nil {
+			continue
+		}
+		for node, at := range status.LastFencings() {
+			if at.After(last[node]) {
+				last[node] = at
+			}
+		}
+	}
+	return last
+}
+
 // names returns the names of all nodes.
 func (c Config) names() []string {
 	names := make([]string, len(c.Nodes))
@@ -64,9 +83,8 @@ func (c Config) names() []string {
 }
 
 // uncleanReasons returns the reasons why the cluster is not healthy, or none. onlyHistory is true if
-// there is no reason but failed actions in Pacemaker's history. It also stores the times of fencings
-// for the result. It runs crm_mon only if Galera is healthy, because crm_mon would slow down the
-// recovery.
+// there is no reason but failed actions in Pacemaker's history. It runs crm_mon only if Galera is
+// healthy, because crm_mon would slow down the recovery.
 func (o *observation) uncleanReasons(ctx context.Context) (why []string, onlyHistory bool) {
 	why = o.galeraProblems()
 	if len(why) > 0 {
@@ -76,7 +94,6 @@ func (o *observation) uncleanReasons(ctx context.Context) (why []string, onlyHis
 	if err != nil {
 		return append(why, err.Error()), false
 	}
-	o.fenced = status.LastFencings()
 	why = append(why, o.serviceProblems()...)
 	why = append(why, status.Unclean(o.config.names(), o.config.Resource)...)
 	return why, len(why) > 0 && slices.Equal(why, status.FailedActions())

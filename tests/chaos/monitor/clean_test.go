@@ -154,3 +154,27 @@ func TestFencingOnOtherClock(t *testing.T) {
 		})
 	}
 }
+
+// incompleteHistory is a target on which only db3 reports that db1 was fenced just now.
+type incompleteHistory struct{ otherClock }
+
+// Run returns an empty history on db1, which has just booted, and fails on db2.
+func (h *incompleteHistory) Run(ctx context.Context, node, script string) (string, error) {
+	switch node {
+	case "db1":
+		return "<pacemaker-result/>", nil
+	case "db2":
+		return "", errors.New("no route to host")
+	}
+	return h.otherClock.Run(ctx, node, script)
+}
+
+func TestFencingMissingOnFencedNode(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		config := powerCut(t).config
+		config.Target = &incompleteHistory{}
+		if got := readFencings(t.Context(), config); len(got) != 1 || !got["db1"].Equal(time.Now()) {
+			t.Errorf("the fencings are %v, want that of db1 at %v", got, time.Now())
+		}
+	})
+}

@@ -73,6 +73,9 @@ func RunRepetition(ctx, immediate context.Context, c Config, undoLog UndoLog, r 
 	}
 	t.end = o.now()
 	o.finish()
+	if len(o.address.DuplicateAddresses()) > 0 { // only their evaluation needs the fencings
+		o.fenced = readFencings(immediate, c)
+	}
 	rows := compareRows(immediate, c, r.Run, &o.writes)
 	err = errors.Join(err, o.config.WriteError())
 	f := o.evaluate(r, bound, t, rows)
