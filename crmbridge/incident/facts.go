@@ -246,7 +246,8 @@ func (c *cluster) returnedFacts(returned Event) []Fact {
 	return facts
 }
 
-// servingRole returns the role in which a resource serves clients.
+// servingRole returns the role in which a resource serves clients: Started for a floating IP,
+// otherwise Promoted.
 func (c *cluster) servingRole(resource string) Role {
 	if c.isAddress(resource) {
 		return RoleStarted

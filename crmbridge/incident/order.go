@@ -29,7 +29,7 @@ func (e Event) key() string {
 }
 
 // isBetter reports whether a is the better one of two reports of the same change: the one with the
-// better basis, or else the earlier one.
+// more exact time (measured, then logged, then estimated), or else the earlier one.
 func isBetter(a, b Event) bool {
 	return cmp.Or(cmp.Compare(a.Basis.rank(), b.Basis.rank()), a.At.Wall.Compare(b.At.Wall)) < 0
 }

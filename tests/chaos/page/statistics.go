@@ -31,7 +31,7 @@ func (i interruption) compare(other interruption) int {
 }
 
 // median returns the median of sorted interruptions. There must be at least one. For an even
-// number, it is the mean of the two middle ones, and open if one of them is open.
+// number, it is the mean of the two middle ones, and open (not ended) if one of them is open.
 func median(sorted []interruption) interruption {
 	a, b := figures.Middle(sorted)
 	return interruption{length: (a.length + b.length) / 2, open: a.open || b.open}
