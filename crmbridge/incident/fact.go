@@ -61,6 +61,10 @@ func (f Fact) isOwnFailure() bool { return !f.Yes && !f.Earlier && !f.At.IsZero(
 // isNodeLoss reports whether the fact follows from the CIB's report that its node is no member.
 func (f Fact) isNodeLoss() bool { return f.Source == FromCIB && f.Abrupt && !f.Late }
 
+// isReturn reports whether the fact follows from the return of a lost node, which may still run its
+// resources.
+func (f Fact) isReturn() bool { return f.Yes && f.Late }
+
 // compareFacts compares facts by time. If two facts of one moment contradict each other, the one that
 // states yes comes last, so it counts. The other fields are only compared to get the same order on
 // every node.

@@ -77,11 +77,13 @@ func (r factLog) addCorrected(t timeline, f Fact) timeline {
 	switch {
 	case f.Assumed && !previous.Yes && previous.Source != FromCIB && !previous.At.IsZero():
 		return t // the CIB has not reported the failure, so Pacemaker has not repaired it
-	case f.Assumed && f.Yes && previous.Yes && previous.Late:
+	case f.Assumed && f.Yes && previous.isReturn():
 		return t // only a probe shows whether a node has returned with its resources
-	case f.Yes && f.Late:
+	case f.isReturn():
 		return r.addReturn(t, f, previous)
 	case f.Yes:
+	case len(t) > 0 && r.repeatsLoss(f, t[len(t)-1]):
+		return t[:len(t)-1] // the first loss continues
 	case len(t) > 0 && r.refutesReturn(f, t[len(t)-1]):
 		t = t[:len(t)-1]
 	case f.Subject == SubjectAddress && f.Source == FromJournal:
@@ -140,17 +142,22 @@ func (r factLog) correctStop(f, previous Fact) Fact {
 
 // refutesReturn reports whether f shows that a node did not return with a running resource, as the fact
 // before states. The CIB then reports the resource as stopped, without a failure or the start of a
-// stop: the node has rebooted, or has stopped the resource while it had no quorum. Or the CIB
-// reports a loss that Corosync does not: the node is still joining, and this is its old state.
+// stop: the node has rebooted, or has stopped the resource while it had no quorum.
 func (r factLog) refutesReturn(f, before Fact) bool {
-	isReturn := before.Yes && before.Late
-	if isReturn && f.isNodeLoss() {
-		_, isLostAgain := r.tokenStop(f.Node, before.At, f.At.Add(maxEstimateError))
-		return !isLostAgain
-	}
-	isStopped := f.Source == FromCIB && !f.Late
+	isStopped := f.Source == FromCIB && !f.Late && !f.Abrupt
 	isStop := func(o Fact) bool { return o.Pending && o.At.After(before.At) && !o.At.After(f.At) }
-	return isReturn && isStopped && !slices.ContainsFunc(r.bySubject[f.Subject].ofNode(f.Node), isStop)
+	return before.isReturn() && isStopped && !slices.ContainsFunc(r.bySubject[f.Subject].ofNode(f.Node), isStop)
+}
+
+// repeatsLoss reports whether the CIB reports the loss f of a node just after its return, the fact
+// before, although Corosync has not lost it again. The node is still joining, and f is its old state.
+func (r factLog) repeatsLoss(f, before Fact) bool {
+	late := f.At.Sub(before.At)
+	if !before.isReturn() || !f.isNodeLoss() || late < 0 || late > clockSlack {
+		return false
+	}
+	_, isLostAgain := r.tokenStop(f.Node, before.At, f.At.Add(maxEstimateError))
+	return !isLostAgain
 }
 
 // correctTotalLoss corrects the time of f, the loss of all nodes. Each node reports the time of its own

@@ -25,18 +25,27 @@ func TestProbeRefutesAssumedReturn(t *testing.T) {
 // reported its return. A second loss differs from this, because Corosync reports it too.
 func TestLossAfterReturn(t *testing.T) {
 	at := func(s string) time.Time { return noon().Add(seconds(s)) }
-	facts := cibFactsOfNode([]Fact{
-		{Yes: true},
-		{At: at("0"), Abrupt: true},
-		{At: at("9"), Yes: true, Late: true},
-		{At: at("11"), Abrupt: true},
-	})
-	if newServiceHistory(facts).stateAt(at("9.5")) != serviceDown {
-		t.Error("the service counts as up between the return of the node and the repeated report of its loss")
+	lost := func(s string) Fact { return Fact{At: at(s), Abrupt: true} }
+	returned := func(s string) Fact { return Fact{At: at(s), Yes: true, Late: true} }
+	view := func(s string, members int) Fact {
+		return Fact{At: at(s), Subject: SubjectView, Node: "db2", Yes: true, Members: members}
 	}
-	facts = append(facts, Fact{At: at("10"), Subject: SubjectToken})
-	if newServiceHistory(facts).stateAt(at("9.5")) != serviceUp {
-		t.Error("the service counts as down between the return of the node and its second loss")
+	for _, c := range []struct {
+		name       string
+		cib, other []Fact // besides a loss at 0 s and a return at 9 s
+		at         string
+		want       serviceState
+	}{
+		{"repeated loss", []Fact{lost("11")}, nil, "9.5", serviceDown},
+		{"Corosync reports a second loss", []Fact{lost("11")}, []Fact{{At: at("10"), Subject: SubjectToken}}, "9.5", serviceUp},
+		{"only the CIB reports a later loss", []Fact{lost("18")}, nil, "9.5", serviceUp},
+		{"return after the repeated loss", []Fact{lost("11"), returned("12")}, nil, "13", serviceUp},
+		{"the server is still excluded", []Fact{lost("11"), returned("14")}, []Fact{view("-1", 3), view("3", 2), view("20", 3)}, "15", serviceDown},
+	} {
+		facts := cibFactsOfNode(append([]Fact{{Yes: true}, lost("0"), returned("9")}, c.cib...))
+		if got := newServiceHistory(append(facts, c.other...)).stateAt(at(c.at)); got != c.want {
+			t.Errorf("%s: the state of the service at %s s is %d, want %d", c.name, c.at, got, c.want)
+		}
 	}
 }
 
