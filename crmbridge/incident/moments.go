@@ -38,16 +38,16 @@ func newFactLog(facts []Fact) factLog {
 	return r
 }
 
-// viewChange is a Galera view with fewer or more members than the previous view of the same server,
-// and the time of that view.
+// viewChange is a Galera view, with the previous view of the same server.
 type viewChange struct {
 	Fact
-	previous time.Time
+	previous Fact
 }
 
-// viewChanges returns the primary Galera views in which servers excluded a member, and those in which
-// they admitted one, sorted by time. servers states when each server accepted clients. The views of a
-// server that did not are left out, because it was joining, and so are views from before the incident.
+// viewChanges returns the primary Galera views in which servers excluded a member, and those that may
+// have ended an attempt to admit one, sorted by time. servers states when each server accepted clients.
+// The views of a server that did not are left out, because it was joining, and so are views from before
+// the incident.
 func viewChanges(views, servers timeline) (exclusions, admissions []viewChange) {
 	last := map[string]Fact{}
 	for _, v := range views {
@@ -57,11 +57,11 @@ func viewChanges(views, servers timeline) (exclusions, admissions []viewChange) 
 		}
 		last[v.Node] = v
 		isOld := !known && v.Earlier || servers.ofNode(v.Node).states(false, v.At)
-		switch change := (viewChange{v, before.At}); {
+		switch change := (viewChange{v, before}); {
 		case !v.Yes || isOld:
 		case v.Members < before.Members:
 			exclusions = append(exclusions, change)
-		case v.Members > before.Members:
+		default:
 			admissions = append(admissions, change)
 		}
 	}

@@ -221,12 +221,20 @@ func (s *serviceHistory) addWaits() {
 	}
 	for _, view := range r.admissions {
 		connected, _ := r.bySubject[SubjectMembers].ofNode(view.Node).at(view.At)
-		if connected.At.After(view.previous) {
+		if view.endsAdmission(connected) {
 			add(connected, view)
 		}
 	}
 	s.changes = append(s.changes, changes...)
 	slices.SortStableFunc(s.changes, compareFacts)
+}
+
+// endsAdmission reports whether a server waited for this view since a peer connected. The number of
+// members stays the same if this peer or a member failed meanwhile. But peers also connect without
+// joining, so the connection then only counts if it was shortly before the view.
+func (v viewChange) endsAdmission(connected Fact) bool {
+	isRecent := v.At.Sub(connected.At) <= clockSlack
+	return connected.At.After(v.previous.At) && (v.Members > v.previous.Members || isRecent)
 }
 
 // isReportedByKernel reports whether the kernel of the node reported the same change of the
@@ -246,11 +254,11 @@ func isReportedByKernel(f Fact, addresses timeline) bool {
 // is known.
 func (s *serviceHistory) waitStart(view viewChange, peers timeline) (Fact, bool) {
 	for _, f := range s.changes {
-		if f.Abrupt && f.At.After(view.previous) && f.At.Before(view.At) {
+		if f.Abrupt && f.At.After(view.previous.At) && f.At.Before(view.At) {
 			return f, true
 		}
 	}
-	return peers.firstBetween(view.previous, view.At)
+	return peers.firstBetween(view.previous.At, view.At)
 }
 
 // newPhase creates a phase between two points. Its Basis is that of the less exact point. path
