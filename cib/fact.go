@@ -172,7 +172,8 @@ func (c Constraint) IsBan() bool { return startsWithAny(c.ID, "cli-ban-", "cli-s
 // IsPreference reports whether an administrator moved the resource to a node.
 func (c Constraint) IsPreference() bool { return startsWithAny(c.ID, "cli-prefer-") }
 
-// Each identity method returns the key that finds the same fact in another version of the CIB.
+// Each identity method returns a key: the kind of the fact, and the fields that name it, such as the
+// ID of a node. Two versions of the CIB are compared by matching the facts that have the same key.
 
 func (Cluster) identity() identity      { return identity{kind: "cluster"} }
 func (p Property) identity() identity   { return identity{"property", p.Set, p.Name, ""} }

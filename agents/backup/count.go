@@ -25,7 +25,7 @@ type rowCounter struct {
 	statements *io.PipeWriter
 	tables     []string
 	ended      chan string
-	begun      bool
+	hasStarted bool
 }
 
 // countTime limits the counting, because the snapshot makes the server keep old rows. The smallest
@@ -66,7 +66,7 @@ const positionQuery = "SELECT 'position', VARIABLE_VALUE, @@gtid_binlog_pos FROM
 
 // begin opens the snapshot and starts to count. It does not wait.
 func (r *rowCounter) begin() {
-	r.begun = true
+	r.hasStarted = true
 	go func() {
 		time.AfterFunc(countTime, r.cancel)
 		fmt.Fprint(r.statements, positionQuery+"START TRANSACTION WITH CONSISTENT SNAPSHOT;\n"+positionQuery)
@@ -80,7 +80,7 @@ func (r *rowCounter) begin() {
 // result waits until the rows are counted. After countTime, it returns those counted so far. If
 // begin was not called, it returns the zero value at once.
 func (r *rowCounter) result() rowCounts {
-	if !r.begun {
+	if !r.hasStarted {
 		return rowCounts{}
 	}
 	return parseCounts(<-r.ended)

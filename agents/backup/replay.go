@@ -58,7 +58,8 @@ func (h host) printSegment(ctx context.Context, b catalog.Backup, segment catalo
 	return last, cmp.Or(err, os.RemoveAll(h.directory(logsDirectory)))
 }
 
-// printLogs is printSegment for binary logs that are loaded. files are their paths.
+// printLogs writes the statements of a segment to output, and returns the last transaction. files are
+// the paths of its binary logs. It stops before the first transaction written at endTime or later.
 func (h host) printLogs(ctx context.Context, files []string, segment catalog.Segment, endTime time.Time, output io.Writer) (binlogEvent, error) {
 	last := binlogEvent{gtid: segment.From}
 	for _, file := range files {

@@ -35,8 +35,8 @@ func (h host) backUp(ctx context.Context, o runOptions) error {
 		return nil
 	}
 	err = h.cluster.acquireLock(ctx)
-	if busy := busyError(""); errors.As(err, &busy) {
-		h.printf("no backup now: %v", busy)
+	if errBusy := busyError(""); errors.As(err, &errBusy) {
+		h.printf("no backup now: %v", errBusy)
 		return nil
 	}
 	if err != nil {

@@ -163,9 +163,9 @@ type Files interface {
 	LoadState() (string, error)
 	// SaveState replaces the saved state.
 	SaveState(text string) error
-	// Lock locks this node against other calls of the agent until this process ends. busy is true
-	// if another call has the lock.
-	Lock() (busy bool, err error)
+	// Lock locks this node against other calls of the agent until this process ends.
+	// isLockedByOther is true if another call has the lock.
+	Lock() (isLockedByOther bool, err error)
 }
 
 // Host answers questions about the files and accounts of this machine.

@@ -16,8 +16,8 @@ import (
 // health is the condition of a running server. The zero value is a synced member without problems.
 type health struct {
 	text string // published as attrState; "" for a healthy node
-	// unfit moves the floating IP to another node, if there is a better one.
-	unfit bool
+	// isUnfit moves the floating IP to another node, if there is a better one.
+	isUnfit bool
 	// servesReads: despite the problem, the floating IPs for reading stay on this node.
 	servesReads bool
 	// remedy is the message for pcs status if an operator has to act; "" if the server recovers by
@@ -40,10 +40,10 @@ func (c *call) memberHealth(ctx context.Context, st mariadb.Status) health {
 	common := st.CommonPort()
 	switch {
 	case option != "":
-		return health{text: "disk full: enlarge the disk of " + option, unfit: true,
+		return health{text: "disk full: enlarge the disk of " + option, isUnfit: true,
 			remedy: fmt.Sprintf("the disk of %s is full, which can stop all writes; enlarge it, or delete files that are not MariaDB's", directory)}
 	case st.Port != common:
-		return health{text: "port " + st.Port + " instead of " + common, unfit: true,
+		return health{text: "port " + st.Port + " instead of " + common, isUnfit: true,
 			remedy: fmt.Sprintf("port=%s, but the other servers have port=%s; set port=%s in the option files, then restart this server", st.Port, common, common)}
 	case st.Unknown:
 		return health{text: "state unknown: " + st.LoginProblem, servesReads: true, remedy: st.LoginProblem}
@@ -124,7 +124,7 @@ func (c *call) publishHealth(ctx context.Context, h health) bool {
 	}
 	ctx, cancel := context.WithTimeout(ctx, publishTimeout)
 	defer cancel()
-	if c.isSlow && !h.unfit && c.publishedHealth(ctx) != "" {
+	if c.isSlow && !h.isUnfit && c.publishedHealth(ctx) != "" {
 		return false
 	}
 	err := c.updateHealth(ctx, h)
@@ -145,7 +145,7 @@ func (c *call) updateHealth(ctx context.Context, h health) error {
 	}
 	text := strings.Join(strings.Fields(h.text), " ") // the CIB does not keep a tab or a newline
 	changes := missingChanges(c.transient, []crm.Change{
-		c.attributeChange(c.node, attrUnfit, flagValue(h.unfit)),
+		c.attributeChange(c.node, attrUnfit, flagValue(h.isUnfit)),
 		c.attributeChange(c.node, attrUnfitForReading, flagValue(text != "" && !h.servesReads)),
 		c.attributeChange(c.node, attrState, text),
 	})

@@ -144,8 +144,9 @@ func (c *call) makePromotable(ctx context.Context, h health) error {
 	return c.updateAttributes(ctx, changes...)
 }
 
-// requestMemberPromotion is makePromotable for a monitor. s is the cluster's status, and st that of the
-// server. If a constraint forbids the promotion, pcs status shows this instead.
+// requestMemberPromotion sets the promotion score of this node when a monitor finds that its server has
+// joined. s is the cluster's status, and st that of the server. If a constraint forbids the promotion,
+// pcs status shows this instead.
 func (c *call) requestMemberPromotion(ctx context.Context, s *crm.Status, st mariadb.Status) error {
 	if ban := c.promotionBanReason(s, c.node); ban != "" {
 		c.degradedReason = ban

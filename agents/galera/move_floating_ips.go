@@ -52,7 +52,7 @@ func (c *call) awaitMove(ctx context.Context) error {
 	}
 	c.loadState() // a monitor may have changed it meanwhile
 	// Also without a floating IP on this node: none may move here now.
-	c.publishHealth(ctx, health{text: healthStopping, unfit: true})
+	c.publishHealth(ctx, health{text: healthStopping, isUnfit: true})
 	for addresses := floatingIPs(s, c.node); len(c.fitPeers(s)) > 0 && !areElsewhere(s, addresses, c.node); {
 		if err := c.clock.Sleep(ctx, moveFloatingIPsPoll); err != nil {
 			return fmt.Errorf("wait for %s: %w", strings.Join(addresses, ", "), err)

@@ -105,7 +105,8 @@ func (n nodeNames) nodesOfMembers(members []galeraMember) ([]string, error) {
 // (galera_view_info_create in galera/src/galera_info.cpp).
 const memberNameLength = 31
 
-// sameMember is sameNode for a name that Galera may have truncated.
+// sameMember returns the candidates that match the name of a Galera member, by the rules of sameNode.
+// If none matches and Galera may have truncated the name, it returns those that begin with it.
 func sameMember(name string, candidates []string) []string {
 	same := sameNode(name, candidates)
 	if len(same) == 0 && len(name) == memberNameLength {

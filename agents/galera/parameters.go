@@ -49,7 +49,7 @@ func serverOptionText(option string) string {
 	return "You do not need to set this parameter, because the agent reads " + option + " from the server's configuration. If you set it, both values must be the same."
 }
 
-// unitOptionText is serverOptionText for a setting of mariadb.service.
+// unitOptionText returns the description of a parameter whose value mariadb.service decides.
 func unitOptionText(option string) string {
 	return "You do not need to set this parameter, because the agent reads " + option + " from mariadb.service. If you set it, both values must be the same."
 }

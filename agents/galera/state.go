@@ -216,11 +216,11 @@ const lockTimeout = 15 * time.Second
 // fails, it only logs the error and returns true.
 func (c *call) lockNode(ctx context.Context, limit time.Duration) bool {
 	for begin := c.clock.Now(); ; {
-		busy, err := c.files.Lock()
+		isLockedByOther, err := c.files.Lock()
 		if err != nil {
 			c.log.Warn("could not lock this node; another action of the agent may run at the same time", "error", err)
 		}
-		if !busy {
+		if !isLockedByOther {
 			c.lockedFiles = c.files
 			c.loadState()
 			return true

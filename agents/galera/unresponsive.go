@@ -157,7 +157,7 @@ func (c *call) publishHang(ctx context.Context, text string, blocked mariadb.Blo
 		}
 		c.journalServerEvent(ctx, mariadb.EventHangs, since)
 	}
-	c.publishHealth(ctx, health{text: text, unfit: true})
+	c.publishHealth(ctx, health{text: text, isUnfit: true})
 }
 
 // journalLastWrite writes to the journal when a dead or dying server last wrote. The end of a

@@ -130,7 +130,8 @@ func (a *agent) startHandOver(ctx context.Context, req *ocf.Request, s settings,
 	return a.cluster.SetPrivate(ctx, crm.Change{Node: req.Meta.OnNode(), Name: handOverAttribute(ip), Value: value})
 }
 
-// isHandingOver is plan.IsHandingOver for the addresses of this node. After an error, the result is false.
+// isHandingOver reports whether the floating IP ip has moved to another node, while this node still
+// serves its open connections. It returns false if the addresses of this node cannot be read.
 func (a *agent) isHandingOver(ctx context.Context, ip netip.Addr) bool {
 	network, err := a.kernel.Addresses(ctx, ip)
 	return err == nil && plan.IsHandingOver(ip, network)
@@ -145,9 +146,9 @@ func (a *agent) cleanUp(ctx context.Context, req *ocf.Request, ip netip.Addr) {
 	}
 }
 
-// forgetHandOver does the same as cleanUp, also if only the node attribute is left. With this attribute, the new
-// node forwards packets to this node, and does not reset the clients. So forgetHandOver tries to delete it until
-// timeout has passed.
+// forgetHandOver removes the routes, the packet filter and the node attribute of a hand-over that has ended. It
+// does nothing during a hand-over. With the attribute, the new node forwards packets to this node, and does not reset
+// the clients. So forgetHandOver tries to delete it until timeout has passed.
 func (a *agent) forgetHandOver(ctx context.Context, req *ocf.Request, ip netip.Addr, timeout time.Duration) {
 	if a.isHandingOver(ctx, ip) {
 		return

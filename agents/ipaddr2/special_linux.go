@@ -43,6 +43,7 @@ const (
 // labelMessage is the kernel's struct ifaddrlblmsg, with the prefix length of the address.
 type labelMessage struct{ bits uint8 }
 
+// Len returns the size of struct ifaddrlblmsg in bytes.
 func (labelMessage) Len() int { return 12 }
 
 // Serialize returns the message in the form that the kernel reads.

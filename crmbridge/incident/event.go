@@ -242,7 +242,7 @@ type NodeState struct {
 	Expected string `json:"expected,omitempty"`
 }
 
-// IsLoss reports whether the event says that a node is no member. An empty state says nothing.
+// IsLoss reports whether the event shows that a node is not a member. It is false for an empty state.
 func (e Event) IsLoss() bool {
 	return e.Kind == NodeChanged && !e.State.Member && e.State != (NodeState{})
 }

@@ -17,21 +17,21 @@ type step struct {
 // client. Those without an end last until now, and are named PhaseUnfinished.
 func (g *group) steps(now time.Time) []Phase {
 	var phases []Phase
-	begun := map[step]Event{}
+	firstEvents := map[step]Event{}
 	for _, e := range g.events {
 		of := g.stepOf(e)
-		begin, seen := begun[of]
+		begin, seen := firstEvents[of]
 		switch {
 		case of == (step{}):
 		case e.Kind == OperationBegun, e.Kind == FencingRequested, e.Kind == TokenLost, e.Kind == ProbeBad:
-			begun[of] = e
+			firstEvents[of] = e
 		case seen, e.Kind == FencingEnded, e.Kind == OperationEnded && of.name != PhaseMonitor:
 			phases = append(phases, of.phase(begin, e))
-			delete(begun, of)
+			delete(firstEvents, of)
 		}
 	}
-	delete(begun, step{name: PhaseMembership}) // the token was only late, and the membership did not change
-	for of, e := range begun {
+	delete(firstEvents, step{name: PhaseMembership}) // the token was only late, and the membership did not change
+	for of, e := range firstEvents {
 		p := newPhase(PhaseUnfinished, pointOf(e), Point{At: now}, false)
 		p.Node, p.Resource, p.Basis = of.node, of.resource, e.Basis
 		p.Note = Describe(e) + "; its end was not recorded"

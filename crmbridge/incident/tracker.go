@@ -187,14 +187,14 @@ func (t *Tracker) Advance(now time.Time) []Record {
 		return nil
 	}
 	// Only use the time since the newest event, because the clock can have been set.
-	idle := max(0, now.Sub(t.seen))
-	at := t.newest.Add(idle)
+	idleTime := max(0, now.Sub(t.seen))
+	at := t.newest.Add(idleTime)
 	found := assemble(t.state, t.eventList(), at)
 	isFull := len(t.events) > maxEvents
 	var records []Record
 	for _, i := range found {
 		i.record.Open = i.record.Open && !isFull // later events will be another incident
-		if wait := t.remainingWait(i, at, idle); wait > 0 && !isFull {
+		if wait := t.remainingWait(i, at, idleTime); wait > 0 && !isFull {
 			t.scheduleAdvance(now.Add(wait))
 		} else if r, changed := t.revise(i); changed {
 			records = append(records, r)
@@ -210,20 +210,20 @@ func (t *Tracker) Advance(now time.Time) []Record {
 	t.removeOld(found, at)
 	// Schedule the removal of the last events, because as long as one is kept, the times of new events
 	// are corrected for clock steps.
-	if rest := keepTime + maxReaction - idle; rest >= 0 && len(t.events) > 0 {
+	if rest := keepTime + maxReaction - idleTime; rest >= 0 && len(t.events) > 0 {
 		t.scheduleAdvance(now.Add(rest + time.Millisecond))
 	}
 	return records
 }
 
 // remainingWait returns how much longer the record of an incident waits for further events; 0 or
-// less if it is complete. at is the current time, and idle is the time since the last event
+// less if it is complete. at is the current time, and idleTime is the time since the last event
 // arrived.
-func (t *Tracker) remainingWait(i *group, at time.Time, idle time.Duration) time.Duration {
+func (t *Tracker) remainingWait(i *group, at time.Time, idleTime time.Duration) time.Duration {
 	if i.waitsForDC() {
 		return settleTime
 	}
-	wait := settleTime - max(idle, at.Sub(i.last))
+	wait := settleTime - max(idleTime, at.Sub(i.last))
 	if step := i.record.LastPhase(); step.After(t.written[i.record.ID].step) {
 		wait = min(wait, maxRecordDelay-at.Sub(step))
 	}

@@ -171,10 +171,10 @@ func (b runner) runOcft(ctx context.Context, node, suite, config, agent string) 
 func (b runner) runTool(ctx context.Context, node, name string, args ...string) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, toolTimeout)
 	defer cancel()
-	begun := time.Now()
+	beginTime := time.Now()
 	fmt.Fprintf(b.progress, "%s: %s ...\n", node, name)
 	out, err := b.lab.Exec(ctx, node, append([]string{"sh", "-c", `exec "$@" 2>&1`, "sh"}, args...)...)
-	fmt.Fprintf(b.progress, "%s: %s: %.0f s\n", node, name, time.Since(begun).Seconds())
+	fmt.Fprintf(b.progress, "%s: %s: %.0f s\n", node, name, time.Since(beginTime).Seconds())
 	file := filepath.Join(b.logs, strings.ReplaceAll(name, " ", "-")+".log")
 	return out, errors.Join(err, os.WriteFile(file, []byte(out), 0o644))
 }

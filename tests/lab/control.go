@@ -54,8 +54,8 @@ func (c *controlClient) do(ctx context.Context, method, path string, body, answe
 		return fmt.Errorf("send a request to the lab daemon: %w", err)
 	}
 	defer resp.Body.Close()
-	if begun, ok := ctx.Value(beginTimeKey{}).(*time.Time); ok {
-		*begun, _ = time.Parse(time.RFC3339Nano, resp.Header.Get(labd.BeginHeader)) // zero if the header is missing
+	if beginTime, ok := ctx.Value(beginTimeKey{}).(*time.Time); ok {
+		*beginTime, _ = time.Parse(time.RFC3339Nano, resp.Header.Get(labd.BeginHeader)) // zero if the header is missing
 	}
 	if resp.StatusCode >= 300 {
 		message, _ := io.ReadAll(io.LimitReader(resp.Body, 4096)) // a part of the message is better than none
@@ -77,8 +77,8 @@ type beginTimeKey struct{}
 // the time to when the daemon began to execute the request. Before the first request, the time is
 // zero.
 func WithBeginTime(ctx context.Context) (context.Context, *time.Time) {
-	begun := new(time.Time)
-	return context.WithValue(ctx, beginTimeKey{}, begun), begun
+	beginTime := new(time.Time)
+	return context.WithValue(ctx, beginTimeKey{}, beginTime), beginTime
 }
 
 // post sends a POST request without a body and ignores the body of the answer.

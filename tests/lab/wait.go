@@ -22,7 +22,7 @@ const (
 // names the state to wait for. found is the state that condition has found instead. If ctx ends,
 // the error has the state, the duration of the wait, and what the last complete check has found.
 func Wait(ctx context.Context, state string, condition func(context.Context) (found string, ok bool)) error {
-	begun, last := time.Now(), ""
+	beginTime, last := time.Now(), ""
 	for {
 		checked := time.Now()
 		found, ok := condition(ctx)
@@ -34,7 +34,7 @@ func Wait(ctx context.Context, state string, condition func(context.Context) (fo
 		}
 		select {
 		case <-ctx.Done():
-			return fmt.Errorf("waited %.1f s for %s, last state: %s: %w", time.Since(begun).Seconds(), state, last, context.Cause(ctx))
+			return fmt.Errorf("waited %.1f s for %s, last state: %s: %w", time.Since(beginTime).Seconds(), state, last, context.Cause(ctx))
 		case <-time.After(nextPause(time.Since(checked))):
 		}
 	}
@@ -85,7 +85,7 @@ func (l *Lab) WaitBooted(ctx context.Context, node string) (failed []string, err
 // bootAndInstall waits until all nodes have booted, and installs packages on each. It returns the
 // errors of all nodes. The error of a node that did not boot has the end of its console.
 func (l *Lab) bootAndInstall(ctx context.Context, debs []string) error {
-	begun := time.Now()
+	beginTime := time.Now()
 	err := l.onAllNodes(ctx, func(ctx context.Context, node string) error {
 		failed, err := l.WaitBooted(ctx, node)
 		if err != nil {
@@ -95,14 +95,14 @@ func (l *Lab) bootAndInstall(ctx context.Context, debs []string) error {
 		if len(failed) > 0 {
 			note = "; failed units: " + strings.Join(failed, ", ")
 		}
-		fmt.Fprintf(l.progress, "%s booted (%.1f s)%s\n", node, time.Since(begun).Seconds(), note)
+		fmt.Fprintf(l.progress, "%s booted (%.1f s)%s\n", node, time.Since(beginTime).Seconds(), note)
 		if len(debs) == 0 {
 			return nil
 		}
 		if err := l.Install(ctx, node, debs...); err != nil {
 			return err
 		}
-		fmt.Fprintf(l.progress, "%s has %d packages installed (%.1f s)\n", node, len(debs), time.Since(begun).Seconds())
+		fmt.Fprintf(l.progress, "%s has %d packages installed (%.1f s)\n", node, len(debs), time.Since(beginTime).Seconds())
 		return nil
 	})
 	if ctx.Err() != nil { // then the consoles do not explain the error

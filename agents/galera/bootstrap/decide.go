@@ -67,8 +67,9 @@ func clusterHistory(nodes []Node) (string, Decision) {
 	return unrecordedHistory(nodes, reported)
 }
 
-// unrecordedHistory is clusterHistory for a cluster without permanent records, if no majority of
-// the nodes reported the same history. reported are the UUIDs of the reported data.
+// unrecordedHistory returns the UUID of the cluster's history if the CIB records none and no majority of
+// the nodes reported the same one. If there is none, or it is not certain, it returns "" and the decision
+// of the election. reported are the UUIDs of the reported data.
 func unrecordedHistory(nodes []Node, reported []string) (string, Decision) {
 	silent := namesOf(nodes, func(n Node) bool { return !n.Reported })
 	missing := namesOf(nodes, func(n Node) bool { return !n.Reported && !n.Ignored })

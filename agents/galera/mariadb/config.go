@@ -36,7 +36,8 @@ type Config struct {
 	MissingMount string
 }
 
-// configVariables are the server variables that configFile contains.
+// configVariables returns the names of the server variables that the agent reads from the server's
+// configuration and caches in configFile.
 func configVariables() []string {
 	return []string{
 		"datadir", "socket", "pid-file", "log-error", "bind-address", "skip-networking", "wsrep-on", "wsrep-node-name",

@@ -296,9 +296,9 @@ func (f *Files) SaveState(text string) error {
 // it when the process ends.
 const lockFile = runDir + "/galera.lock"
 
-// Lock locks this node until the process ends. It does not wait: busy is true if another call of
-// the agent has the lock.
-func (f *Files) Lock() (busy bool, err error) {
+// Lock locks this node until the process ends. It does not wait: isLockedByOther is true if
+// another call of the agent has the lock.
+func (f *Files) Lock() (isLockedByOther bool, err error) {
 	if err := makeRunDir(); err != nil {
 		return false, err
 	}

@@ -33,8 +33,8 @@ func (f *Files) MoveDatadir(ctx context.Context, binaryLog string, otherData []s
 	})
 }
 
-// moveDatadir is MoveDatadir without a timeout. The new datadir has the same owner and mode. If
-// something cannot be moved, datadir keeps its name.
+// moveDatadir renames datadir, creates a new one with the same owner and mode, and returns the path of
+// the old data. It has no timeout. If something cannot be moved, datadir keeps its name.
 func (f *Files) moveDatadir(binaryLog string) (string, error) {
 	if err := f.requireSpace(binaryLog); err != nil {
 		return "", err

@@ -207,12 +207,12 @@ func (s *Service) stopUnit(ctx context.Context, grace time.Duration, state UnitS
 		st, err := s.State(ctx)
 		return err == nil && st.IsDown(), err
 	}
-	var idle idleDetector
+	var detector idleDetector
 	isIdle := false
 	ended, err := pollUntil(ctx, grace, func(ctx context.Context) (bool, error) {
-		if now := time.Now(); idle.isDue(now) {
+		if now := time.Now(); detector.isDue(now) {
 			did, known := readActivity(state.MainPID)
-			isIdle = known && idle.update(now, did)
+			isIdle = known && detector.update(now, did)
 		}
 		ok, err := hasEnded(ctx)
 		isIdle = isIdle && !ok

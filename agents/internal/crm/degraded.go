@@ -30,7 +30,8 @@ func (c *Cluster) MustReportSuccess(ctx context.Context, node, instance string, 
 	return err == nil && mustReportSuccess(root, node, instance, interval, time.Now())
 }
 
-// mustReportSuccess is MustReportSuccess for a <cib> element.
+// mustReportSuccess reports whether a <cib> element shows that the monitor is pending, or that its
+// last result is a degraded one that is at least degradedRenewal old.
 func mustReportSuccess(root *etree.Element, node, instance string, interval time.Duration, now time.Time) bool {
 	key := fmt.Sprintf("%s_monitor_%d", instance, interval.Milliseconds())
 	var success, failure time.Time

@@ -20,7 +20,7 @@ func (c *Cluster) IsWanted(ctx context.Context, node, resource string) (bool, er
 	return isWanted(root, node, resource), nil
 }
 
-// isWanted is IsWanted for a <cib> element.
+// isWanted reports whether a <cib> element shows that Pacemaker wants resource to stay on node.
 func isWanted(root *etree.Element, node, resource string) bool {
 	state := root.FindElement("./status/node_state[@uname='" + node + "']")
 	return managesAll(root) && !isDisabled(findResource(root, resource)) && state != nil && !isLeaving(root, state, node)

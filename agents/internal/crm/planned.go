@@ -37,7 +37,8 @@ func findServer(root *etree.Element) *etree.Element {
 	return root.FindElement("./configuration/resources//primitive[@provider='holdfast'][@type='galera']")
 }
 
-// checkPlannedMove is CheckPlannedMove for a <cib> element.
+// checkPlannedMove returns nil if a <cib> element shows that resource leaves node in a planned move,
+// and otherwise an error with the reason.
 func checkPlannedMove(root *etree.Element, node, resource string) error {
 	server := findServer(root)
 	switch {
@@ -115,7 +116,7 @@ func (c *Cluster) IsUnfit(ctx context.Context, node string) bool {
 	return err == nil && isUnfit(root, node)
 }
 
-// isUnfit is IsUnfit for a <cib> element.
+// isUnfit reports whether a <cib> element shows that clients of the server on node need another node.
 func isUnfit(root *etree.Element, node string) bool {
 	server := findServer(root)
 	return server != nil && transientAttributes(root)[node][server.SelectAttrValue("id", "")+"-unfit"] != ""

@@ -5,7 +5,8 @@ import (
 	"time"
 )
 
-// span is a time without service.
+// span is a time without service. This package does not use the spans of crmbridge/sla, because an
+// error in them would then be on both sides of the comparison.
 type span struct{ from, to time.Time }
 
 func (s span) length() time.Duration { return s.to.Sub(s.from) }

@@ -98,10 +98,10 @@ func (inv invocation) run(ctx context.Context) error {
 	if !inv.time {
 		return inv.command.run(ctx, inv)
 	}
-	ctx, begun := lab.WithBeginTime(ctx)
+	ctx, beginTime := lab.WithBeginTime(ctx)
 	err := inv.command.run(ctx, inv)
-	if !begun.IsZero() {
-		fmt.Println("at", begun.Format(time.RFC3339Nano))
+	if !beginTime.IsZero() {
+		fmt.Println("at", beginTime.Format(time.RFC3339Nano))
 	}
 	return err
 }

@@ -44,7 +44,7 @@ func (d *daemon) Reset(ctx context.Context, reset power.Reset) error {
 	ctx = context.WithoutCancel(ctx)
 	ctx, cancel := context.WithTimeout(ctx, bootTimeout+cutTimeout)
 	defer cancel()
-	begun := time.Now()
+	beginTime := time.Now()
 	switch reset.Type {
 	case power.ResetOn:
 		err = n.powerOn(ctx)
@@ -64,8 +64,8 @@ func (d *daemon) Reset(ctx context.Context, reset power.Reset) error {
 		err = fmt.Errorf("%s of %s: %w", reset.Type, reset.System, err)
 		result = err.Error()
 	}
-	d.powerLog.Printf("%s %-5s %-16s from %-22s %4d ms: %s", begun.Format("2006-01-02T15:04:05.000Z07:00"), reset.System, reset.Type,
-		reset.From, time.Since(begun).Milliseconds(), result)
+	d.powerLog.Printf("%s %-5s %-16s from %-22s %4d ms: %s", beginTime.Format("2006-01-02T15:04:05.000Z07:00"), reset.System, reset.Type,
+		reset.From, time.Since(beginTime).Milliseconds(), result)
 	return err
 }
 
