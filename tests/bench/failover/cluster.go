@@ -86,8 +86,8 @@ func (c *cluster) setVariant(ctx context.Context, v lab.Variant) error {
 	return nil
 }
 
-// setVariantOrRestart is setVariant, but if this fails, it starts a new cluster. Then the data are
-// lost, and it returns false.
+// setVariantOrRestart switches the cluster to the agents and settings of v. If this fails, it starts a
+// new cluster. Then the data are lost, and it returns false.
 func (c *cluster) setVariantOrRestart(ctx context.Context, v lab.Variant) (dataKept bool, err error) {
 	err = c.setVariant(ctx, v)
 	if err == nil || ctx.Err() != nil {
