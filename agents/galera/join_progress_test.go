@@ -145,6 +145,7 @@ func TestStateTransferHangsAfterClockStep(t *testing.T) {
 // The monitor must not fail while the disk is stalled: Pacemaker could not stop the server, and would
 // fence the node.
 func TestJoinWithStalledDisk(t *testing.T) {
+	t.Parallel()
 	s, n := startLongJoin(t)
 	s.runAction("db3", "demote")
 	n.role, n.joinDuration, n.fileSystemStalled = "Unpromoted", 24*time.Hour, true

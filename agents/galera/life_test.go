@@ -218,6 +218,7 @@ func TestPromoteDecidesAgain(t *testing.T) {
 // The test starts the cluster again and again. Each time it kills the agent at a later call to another
 // system. No write may be lost, no second cluster may be created, and the cluster must recover.
 func TestKilledAtEveryPoint(t *testing.T) {
+	t.Parallel()
 	scenarios := map[string]func(s *simulation){
 		"first start": func(*simulation) {},
 		"after a crash": func(s *simulation) {

@@ -232,6 +232,7 @@ func TestTwoNodesAfterManualRestart(t *testing.T) {
 // After the kill, the test four times ends both servers and lets one node continue alone. The other
 // node must not bootstrap without that node's writes.
 func TestTwoNodesKilledAtEveryPoint(t *testing.T) {
+	t.Parallel()
 	for call := 1; ; call++ {
 		s := newTwoNodes(t)
 		for i, n := range s.nodes {
