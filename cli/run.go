@@ -80,7 +80,8 @@ func Run(ctx context.Context, root *cobra.Command, args []string, stdout, stderr
 // NoCommand is the function of a root command for which a call without a subcommand is an error.
 func NoCommand(*cobra.Command, []string) error { return errors.New("no command given") }
 
-// prepare makes cobra work as all programs do.
+// prepare gives root and its commands the help, usage errors, completion and manual that all programs
+// share. It also stops cobra from printing errors.
 func prepare(root *cobra.Command) {
 	root.SilenceErrors, root.SilenceUsage, root.DisableSuggestions = true, true, true
 	root.DisableFlagsInUseLine = true

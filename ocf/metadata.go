@@ -47,6 +47,7 @@ func (a *Agent) WriteMetadata(w io.Writer) error {
 // escapeXML escapes text and attribute values. HTML escapes of these characters are valid XML.
 func escapeXML(s string) string { return html.EscapeString(s) }
 
+// writeDescription adds the <longdesc> and <shortdesc> elements of the meta-data to b.
 func writeDescription(b *strings.Builder, indent, long, short string) {
 	fmt.Fprintf(b, "%s<longdesc lang=\"en\">%s</longdesc>\n", indent, escapeXML(strings.TrimSpace(long)))
 	fmt.Fprintf(b, "%s<shortdesc lang=\"en\">%s</shortdesc>\n", indent, escapeXML(strings.TrimSpace(short)))
@@ -81,6 +82,7 @@ func optionalAttribute(name, value string) string {
 	return " " + name + `="` + escapeXML(value) + `"`
 }
 
+// zeroOrOne returns "1" for true and "0" for false.
 func zeroOrOne(b bool) string {
 	if b {
 		return "1"

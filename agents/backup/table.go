@@ -43,6 +43,7 @@ func (n tableName) temporaryName(node string) tableName {
 	return tableName{n.database, name[:min(len(name), 64)]} // the server's limit
 }
 
+// exists reports whether the server has a table or view with this name.
 func (c client) exists(ctx context.Context, n tableName) (bool, error) {
 	rows, err := c.query(ctx, "SELECT 1 FROM information_schema.TABLES WHERE TABLE_SCHEMA = "+quoteText(n.database)+" AND TABLE_NAME = "+quoteText(n.table)+";")
 	if err != nil {
@@ -128,6 +129,7 @@ func (h host) transferTable(ctx context.Context, scratch *scratchServer, name, t
 	return nil
 }
 
+// checksum returns the result of CHECKSUM TABLE, which reads all rows.
 func (c client) checksum(ctx context.Context, n tableName) (string, error) {
 	rows, err := c.queryLong(ctx, "CHECKSUM TABLE "+n.quoted()+";")
 	if err != nil {

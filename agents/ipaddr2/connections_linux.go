@@ -106,6 +106,7 @@ func destroySocket(shared map[int]*nl.SocketHandle, s *netlink.Socket) error {
 // cookie distinguishes the socket from a later one with the same addresses.
 type socketMessage struct{ socket *netlink.Socket }
 
+// Len returns the size of struct inet_diag_req_v2 in bytes.
 func (socketMessage) Len() int { return 56 }
 
 // Serialize returns the message in the form that the kernel reads. It selects only this socket.

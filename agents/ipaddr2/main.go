@@ -18,6 +18,7 @@ var (
 	announce = "/usr/lib/holdfast/announce" //nolint:gochecknoglobals // likewise
 )
 
+// main runs one OCF action, or the end of a hand-over that stop has started in the background.
 func main() {
 	const stateDirectory = "/run/holdfast"
 	a := &agent{

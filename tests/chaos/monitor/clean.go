@@ -29,8 +29,8 @@ const (
 // ErrUnclean means that the cluster is not healthy, before or after a fault.
 var ErrUnclean = errors.New("the cluster is not healthy")
 
-// Status reads Pacemaker's status from the first node that answers, and compares the clock of this node
-// with the local one.
+// Status reads Pacemaker's status from the first node that answers. If the clock of that node differs
+// from the local one, ClockOffset of the result has the difference.
 func Status(ctx context.Context, c Config) (pacemaker.Status, error) {
 	var failures []error
 	for _, n := range c.Nodes {

@@ -169,6 +169,7 @@ func newRepetition(run result.Run, f result.Fault, resolution raster, id string)
 	return r
 }
 
+// add appends the picture v to the views of the repetition, under this name.
 func (r *repetitionModel) add(v view, name string) {
 	r.Views = append(r.Views, viewModel{Name: name, Caption: v.caption, SVG: template.HTML(v.svg)}) //nolint:gosec // escaped by drawing
 }

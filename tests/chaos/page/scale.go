@@ -23,6 +23,7 @@ func (w window) percentAt(m result.Milliseconds) float64 {
 	return clamp(float64((m-w.from)/w.width())*100, 0, 100)
 }
 
+// holds reports whether the time m is inside the window, including both ends.
 func (w window) holds(m result.Milliseconds) bool { return m >= w.from && m <= w.to }
 
 // clamp limits v to the range from low to high. NaN becomes low.

@@ -261,6 +261,7 @@ func (t *timeline) drawAxis(top, bottom float64) {
 	t.y = bottom + axisHeight
 }
 
+// nodeIndex returns the position of a node among the nodes of the run, or -1.
 func (t *timeline) nodeIndex(name string) int {
 	return slices.IndexFunc(t.run.Nodes, func(n result.Node) bool { return n.Name == name })
 }

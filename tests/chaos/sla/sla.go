@@ -152,6 +152,7 @@ func AffordableCount(budget, length time.Duration) int64 {
 	return int64(budget / length)
 }
 
+// round rounds d to whole milliseconds.
 func round(d time.Duration) time.Duration { return d.Round(time.Millisecond) }
 
 // Result converts the verdict for the result of a run.

@@ -25,6 +25,7 @@ import (
 	"holdfast/tests/chaos/sla"
 )
 
+// main runs the command that the arguments name. After an error, it exits with status 1.
 func main() {
 	if err := command(os.Args[1:], os.Stdout); err != nil {
 		fmt.Fprintf(os.Stderr, "figures: %v\n", err)

@@ -100,7 +100,7 @@ func RemoveCgroup(ctx context.Context, path string) error {
 		}
 		select {
 		case <-ctx.Done():
-			return fmt.Errorf("%w: processes are still in it", err)
+			return fmt.Errorf("%w: the cgroup still has processes", err)
 		case <-time.After(pollInterval):
 		}
 	}

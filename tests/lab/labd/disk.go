@@ -49,7 +49,7 @@ func mountDisk(ctx context.Context, config Config, node, root string, isNew bool
 	}
 	defer device.Close()
 	if err := unix.Mount(device.Name(), d.mountPoint, diskType, 0, ""); err != nil {
-		return d, fmt.Errorf("mount the disk on %s: %w", device.Name(), err)
+		return d, fmt.Errorf("mount the disk %s on %s: %w", device.Name(), d.mountPoint, err)
 	}
 	inRoot, onDisk := filepath.Join(root, datadir), filepath.Join(d.mountPoint, "mysql")
 	if isNew {
