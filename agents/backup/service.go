@@ -88,7 +88,7 @@ func (c cluster) enable(ctx context.Context, kind restoreKind) error {
 		command = []string{"crm_resource", "--resource", name, "--meta", "--set-parameter", "target-role", "--parameter-value", "Started"}
 	}
 	if _, err := c.run(ctx, program{command: command}); err != nil {
-		return fmt.Errorf("start the server: %w", err)
+		return fmt.Errorf("request the start of the server from Pacemaker: %w", err)
 	}
 	return nil
 }

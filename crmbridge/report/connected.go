@@ -36,8 +36,8 @@ func connectedSpans(events []incident.Event, run journal.Run) []sla.Span {
 	return spans
 }
 
-// unreadNodes returns the nodes that may have run the service during the interruptions of a record,
-// although a node without quorum recorded these. read are the nodes whose journals were read.
+// unreadNodes returns the nodes of r whose journals were not read, if r has interruptions because of a
+// loss of quorum. These nodes may have kept the service running. read are the nodes that were read.
 func unreadNodes(r incident.Record, read []string) []string {
 	if r.Cause.Kind != incident.QuorumLoss || len(r.Interruptions) == 0 {
 		return nil

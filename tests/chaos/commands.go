@@ -54,7 +54,7 @@ Run chaos init before the first chaos watch.`,
 	return c
 }
 
-// watchCommand defines "chaos watch".
+// watchCommand defines "chaos watch", which measures the availability without injecting a fault.
 func (e environment) watchCommand() *cobra.Command {
 	var o options
 	c := &cobra.Command{

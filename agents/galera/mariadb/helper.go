@@ -39,7 +39,7 @@ type helperProgram struct {
 	properties  []dbus.Property
 }
 
-// recoveryScript runs the server, and then prints the line that recoveryEnd returns. Its arguments are
+// recoveryScript runs the server, and then prints the line that formatRecoveryEnd returns. Its arguments are
 // the name of the run, the redo log, and the command line of the server.
 const recoveryScript = `log=$1; shift; "$@"; status=$?; echo "$(stat -c %.9Y "$log") $0"; exit $status`
 
@@ -61,10 +61,10 @@ func (o Options) recoveryName() string {
 	return strings.Join(append([]string{o.Binary}, o.Args...), " ")
 }
 
-// recoveryEnd returns the last line in the output of a recovery run that has ended. lastWrite is the
-// time of the last write to the redo log. The server's log does not show it: the server writes to the
-// redo log after its last message.
-func recoveryEnd(o Options, lastWrite time.Time) string {
+// formatRecoveryEnd builds the line that marks the output of a recovery run as complete. lastWrite is
+// the time of the last write to the redo log. The server's log does not show it: the server writes to
+// the redo log after its last message.
+func formatRecoveryEnd(o Options, lastWrite time.Time) string {
 	return fmt.Sprintf("%d.%09d %s\n", lastWrite.Unix(), lastWrite.Nanosecond(), o.recoveryName())
 }
 
@@ -118,7 +118,7 @@ func (s *Service) finishedRecovery(ctx context.Context, options Options) (log st
 		return "", false
 	}
 	lastWrite, err := (&Files{RedoLogDir: s.RedoLogDir}).LastWrite(ctx)
-	return log, err == nil && strings.HasSuffix(output, recoveryEnd(options, lastWrite))
+	return log, err == nil && strings.HasSuffix(output, formatRecoveryEnd(options, lastWrite))
 }
 
 // CreateDatabase creates the system tables in datadir. If ctx ends first, the creation continues.

@@ -24,7 +24,7 @@ func TestOutputOfRecovery(t *testing.T) {
 		command[i] = strings.ReplaceAll(word, "$$", "$") // as systemd does
 	}
 	out, err := exec.CommandContext(t.Context(), command[0], command[1:]...).Output()
-	if want := recoveryEnd(options, lastWrite); string(out) != want {
+	if want := formatRecoveryEnd(options, lastWrite); string(out) != want {
 		t.Errorf("the output is %q, want %q", out, want)
 	}
 	var exit *exec.ExitError
@@ -32,8 +32,8 @@ func TestOutputOfRecovery(t *testing.T) {
 		t.Errorf("the exit status of the server is lost: %v", err)
 	}
 	for name, other := range map[string]string{
-		"a later write": recoveryEnd(options, lastWrite.Add(time.Nanosecond)),
-		"a rollback":    recoveryEnd(Options{Binary: options.Binary, Args: append(options.Args, "--tc-heuristic-recover=ROLLBACK")}, lastWrite),
+		"a later write": formatRecoveryEnd(options, lastWrite.Add(time.Nanosecond)),
+		"a rollback":    formatRecoveryEnd(Options{Binary: options.Binary, Args: append(options.Args, "--tc-heuristic-recover=ROLLBACK")}, lastWrite),
 	} {
 		if strings.HasSuffix(string(out), other) {
 			t.Errorf("%s: the result would be used", name)

@@ -37,7 +37,8 @@ func fixedWaits() []fixedWait {
 	}
 }
 
-// waitDefaults returns the variants and faults of --waits.
+// waitDefaults returns what the benchmark of the fixed waits measures by default: the variant Holdfast,
+// and the variants and faults of fixedWaits.
 func waitDefaults() (variants []lab.Variant, faults []string) {
 	variants = []lab.Variant{lab.Holdfast}
 	for _, w := range fixedWaits() {

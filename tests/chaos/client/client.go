@@ -67,7 +67,7 @@ func NewWriter(address *mariadb.Server, interval time.Duration) Client {
 func NewClients(c Config) []Client {
 	clients := []Client{NewWriter(c.Address, c.Interval)}
 	if len(c.Nodes) > 0 {
-		clients = append(clients, newOwnClients(c)...)
+		clients = append(clients, newExtraClients(c)...)
 	}
 	clients = append(clients, c.Programs...)
 	for i := range clients {
@@ -76,8 +76,9 @@ func NewClients(c Config) []Client {
 	return clients
 }
 
-// newOwnClients returns the clients that [NewClients] adds to the writer if c has nodes.
-func newOwnClients(c Config) []Client {
+// newExtraClients returns the clients that run beside the writer: one with a persistent connection, a
+// reader, one for each node, and one with a stale ARP entry if c has it.
+func newExtraClients(c Config) []Client {
 	persistent, reader := c.Address.Session(), c.Address.Session()
 	clients := []Client{
 		{Kind: Persistent, Interval: c.Interval, Do: persistent.Write, Close: persistent.Close},
