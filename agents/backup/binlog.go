@@ -29,8 +29,8 @@ type part struct {
 	isCommitted bool        // its last event was read
 }
 
-// readEvent updates the part from the next event of the log. It returns false if the part has ended,
-// so that the rest of the log is not needed.
+// readEvent updates p, the part of a binary log to replay, from the next event. It returns false if the
+// part has ended, so that the rest of the log is not needed.
 //
 // The part has offsets, because a failed statement leaves a gap in the GTIDs, and a server that has
 // crashed writes its last transactions again. --start-position and --stop-position of

@@ -131,7 +131,7 @@ func (c *cluster) unfitDatabase(e Event) string { return c.databaseOfAttribute(e
 
 // applyNodeState updates the state of a node. An empty state is ignored for members: right after
 // its start, Pacemaker has not written one yet. The pending operations of an offline node have
-// ended.
+// ended, and the failures of a node that is not a member are deleted.
 func (c *cluster) applyNodeState(name string, now NodeState) {
 	if now == (NodeState{}) && c.nodes[name].Member {
 		return

@@ -35,7 +35,8 @@ func (o *options) addWatchOptions(flags *pflag.FlagSet) {
 	o.addResultOptions(flags)
 }
 
-// completeWatch sets the options that chaos watch lacks, checks the others, and reads the password.
+// completeWatch sets fixed values for the options that chaos watch does not offer, checks the others,
+// and reads the password.
 func (o *options) completeWatch(getenv func(string) string) error {
 	o.before, o.after, o.limit, o.noVerify = 1, 1, 2, true
 	if err := o.checkSchedule(); err != nil {

@@ -40,6 +40,7 @@ type Figures struct {
 }
 
 // Measure computes the interruptions of an observation. Gaps shorter than threshold are normal latency.
+// If no interruption follows the fault, Interruption is the longest of these short gaps after it.
 func Measure(o Observation, threshold time.Duration) Figures {
 	all := gaps(o, threshold)
 	f := Figures{Gaps: merge(all, threshold)}

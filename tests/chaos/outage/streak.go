@@ -12,8 +12,8 @@ type Streak struct {
 	intended    time.Duration // the latest scheduled start of an answered write
 }
 
-// AddAnswer adds an answer. An answer that is older than the last one does not change the gaps,
-// because goroutines may report answers out of order.
+// AddAnswer extends the streak, or begins a new one after a pause of at least Threshold. An answer that
+// is older than the last one does neither, because goroutines may report answers out of order.
 func (s *Streak) AddAnswer(a Answer) {
 	s.intended = max(s.intended, a.Intended)
 	if s.answered && a.At <= s.last {

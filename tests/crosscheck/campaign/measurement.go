@@ -154,6 +154,7 @@ func firstSteadyWrite(answers []outage.Answer, failed []time.Duration, g outage.
 }
 
 // overlappingGap returns the interruption or pause that overlaps most with a period, or the zero gap.
+// It ignores a pause whose overlap is less than half of both the pause and the period.
 func (m measurement) overlappingGap(from, to time.Time) gap {
 	var best gap
 	var longest time.Duration

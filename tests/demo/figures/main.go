@@ -51,7 +51,7 @@ func command(args []string, out io.Writer) error {
 	case len(args) == 2 && args[0] == "picture":
 		return drawPowerCut(args[1], out)
 	}
-	return errors.New("usage: figures missing DIR N | text DIR | into PAGE DIR | picture DIR")
+	return errors.New("unknown command or wrong number of arguments; go doc ./tests/demo/figures lists the commands")
 }
 
 // checkComplete returns an error with the faults that the campaign in dir measured too rarely.
