@@ -63,7 +63,7 @@ func (a *application) applyAll(diff *etree.Element, target Version) error {
 		return err
 	}
 	if d.version != target {
-		return fmt.Errorf("%w: version %v instead of %v", ErrDiverged, d.version, target)
+		return fmt.Errorf("%w: the patched copy has version %v instead of %v", ErrDiverged, d.version, target)
 	}
 	if want := diff.SelectAttrValue("digest", ""); want != "" && !d.hasDigest(want) {
 		return fmt.Errorf("%w: version %v has the digest %s instead of %s", ErrDiverged, target, d.Digest(), want)
@@ -279,7 +279,7 @@ func (a *application) placeChildren() error {
 			p.parent.AddChild(p.child)
 		}
 		if at := p.child.Index(); !p.isNew && at != p.position {
-			return fmt.Errorf("%w: moved to position %d instead of %d", ErrDiverged, at, p.position)
+			return fmt.Errorf("%w: an element moved to position %d instead of %d", ErrDiverged, at, p.position)
 		}
 		e, ok := p.child.(*etree.Element)
 		if !ok || !p.isNew {

@@ -132,7 +132,7 @@ func (c cluster) acquireLock(ctx context.Context) error {
 	holder := c.property(ctx, lockID)
 	switch holder {
 	case "":
-		return fmt.Errorf("lock the backups in the cluster: %w", err)
+		return fmt.Errorf("set the cluster-wide backup lock: %w", err)
 	case c.node: // this process has the lock of the node, so that run has ended
 		return nil
 	}
@@ -149,7 +149,7 @@ func (c cluster) acquireLock(ctx context.Context) error {
 		return err
 	}
 	if _, err := c.run(ctx, create); err != nil {
-		return fmt.Errorf("lock the backups in the cluster: %w", err)
+		return fmt.Errorf("set the cluster-wide backup lock: %w", err)
 	}
 	return nil
 }
@@ -166,7 +166,7 @@ func (c cluster) releaseLock(ctx context.Context) error {
 func (c cluster) deleteLock(ctx context.Context, node string) error {
 	path := fmt.Sprintf("//cluster_property_set[@id='%s'][nvpair[@value='%s']]", lockID, node)
 	if _, err := c.run(ctx, program{command: []string{"cibadmin", "--delete", "--xpath", path}}); err != nil {
-		return fmt.Errorf("unlock the backups in the cluster: %w", err)
+		return fmt.Errorf("release the cluster-wide backup lock: %w", err)
 	}
 	return nil
 }

@@ -299,7 +299,7 @@ to restore the state just before a statement.`,
 	c.Flags().Func("since", "Print only statements after this local `TIME`, such as \"2026-12-31 14:00\".", func(text string) error {
 		p, err := parsePoint(text)
 		if err == nil && p.time.IsZero() {
-			err = errors.New("it is not a time")
+			err = errors.New("the value is a GTID, not a time")
 		}
 		since = p.time
 		return err

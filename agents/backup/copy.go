@@ -172,7 +172,7 @@ func readPosition(dir string, l layout, b *catalog.Backup) error {
 	}
 	fields := strings.Split(strings.TrimSpace(binlog), "\t") // file, offset, GTIDs
 	if b.GTID, err = catalog.FindGTID(fields[len(fields)-1], l.domain); err != nil {
-		return fmt.Errorf("read the position of the copy: %w", err)
+		return fmt.Errorf("read the position (LSN, GTID) of the backup: %w", err)
 	}
 	return nil
 }
@@ -185,7 +185,7 @@ func readInfo(dir, name string) (string, error) {
 		text, err = os.ReadFile(filepath.Join(dir, "xtrabackup_"+name))
 	}
 	if err != nil {
-		return "", fmt.Errorf("read the position of the copy: %w", err)
+		return "", fmt.Errorf("read the position (LSN, GTID) of the backup: %w", err)
 	}
 	return string(text), nil
 }

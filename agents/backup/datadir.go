@@ -52,7 +52,7 @@ func newReplacement(directory, name string) (replacement, error) {
 func isMountPoint(directory string) (bool, error) {
 	var status unix.Statx_t
 	if err := unix.Statx(unix.AT_FDCWD, directory, 0, 0, &status); err != nil {
-		return false, fmt.Errorf("read the status of %s: %w", directory, err)
+		return false, fmt.Errorf("check whether %s is a mount point: %w", directory, err)
 	}
 	return status.Attributes&unix.STATX_ATTR_MOUNT_ROOT != 0, nil
 }

@@ -54,7 +54,7 @@ func (c client) readCluster(ctx context.Context, datadir string) (uuid string, i
 	}
 	text, err := os.ReadFile(filepath.Join(datadir, "grastate.dat"))
 	if err != nil {
-		return "", false, fmt.Errorf("find the cluster of the data: %w", err)
+		return "", false, fmt.Errorf("read the cluster UUID of the data on this node: %w", err)
 	}
 	grastate, err := wsrep.ParseGrastate(text)
 	return grastate.Position.UUID, false, err
@@ -155,7 +155,7 @@ func (c client) lastTransaction(ctx context.Context, domain uint32) (catalog.GTI
 	}
 	rows, err := c.query(ctx, "SELECT @@gtid_binlog_pos;")
 	if err != nil {
-		return catalog.GTID{}, now, fmt.Errorf("read the position of the binary logs: %w", err)
+		return catalog.GTID{}, now, fmt.Errorf("read the last GTID of the binary logs: %w", err)
 	}
 	last, err := catalog.FindGTID(rows[0][0], domain)
 	return last, now, err

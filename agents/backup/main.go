@@ -90,11 +90,11 @@ const lockFile = "/run/holdfast/backup.lock"
 // when all processes that have the file open have ended.
 func lockNode(path string) (*os.File, error) {
 	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
-		return nil, fmt.Errorf("lock this node: %w; run as root", err)
+		return nil, fmt.Errorf("open the lock file of holdfast-backup: %w; run as root", err)
 	}
 	file, err := os.OpenFile(path, os.O_CREATE|os.O_RDWR, 0o600)
 	if err != nil {
-		return nil, fmt.Errorf("lock this node: %w; run as root", err)
+		return nil, fmt.Errorf("open the lock file of holdfast-backup: %w; run as root", err)
 	}
 	if err := syscall.Flock(int(file.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); err != nil {
 		file.Close()

@@ -223,7 +223,7 @@ func (h host) prepareData(ctx context.Context, s source, r *restoration) error {
 		err = errors.Join(err, os.Mkdir(logs.New, 0o700))
 	}
 	if err != nil {
-		return fmt.Errorf("complete the restored data: %w", err)
+		return fmt.Errorf("prepare the restored data for the server: %w", err)
 	}
 	for _, replacement := range r.Replacements {
 		err = errors.Join(err, syncFileSystem(replacement.New))

@@ -80,7 +80,8 @@ func (r restoration) choice() string {
 	return fmt.Sprintf("to use the restored data, run: holdfast-backup restore %s --yes. To go back to the old data, run: holdfast-backup undo --yes", r.Kind)
 }
 
-// replacedData returns the directories with the content that the servers do not use any more.
+// replacedData returns the directories that the servers do not use any more: the old data after a
+// restore, and the restored data after an undo.
 func (r restoration) replacedData() []string {
 	var directories []string
 	for _, replacement := range r.Replacements {

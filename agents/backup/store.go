@@ -46,7 +46,7 @@ func (s store) read(ctx context.Context) (catalog.Catalog, error) {
 	}
 	var snapshots []catalog.Snapshot
 	if err := json.Unmarshal([]byte(out), &snapshots); err != nil {
-		return catalog.Catalog{}, fmt.Errorf("read the list of restic: %w", err)
+		return catalog.Catalog{}, fmt.Errorf("read the snapshot list from restic: %w", err)
 	}
 	return catalog.Read(snapshots, time.Now()), nil
 }
@@ -232,7 +232,7 @@ func (s store) listFiles(ctx context.Context, snapshot string) ([]file, error) {
 	for line := range strings.Lines(out) {
 		var f file
 		if err := json.Unmarshal([]byte(line), &f); err != nil {
-			return nil, fmt.Errorf("read the list of restic: %w", err)
+			return nil, fmt.Errorf("read the file list from restic: %w", err)
 		}
 		if f.Type == "file" {
 			files = append(files, f)

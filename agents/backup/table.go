@@ -90,7 +90,7 @@ func (h host) transferTable(ctx context.Context, scratch *scratchServer, name, t
 	case err != nil:
 		return err
 	case !exists:
-		return fmt.Errorf("the table %s did not exist at that point", name)
+		return fmt.Errorf("the table %s did not exist at the restored point in time", name)
 	}
 	temporary := target.temporaryName(h.node)
 	// The backup may contain the temporary table of an earlier restore.
@@ -148,7 +148,7 @@ func (s *scratchServer) dropForeignKeys(ctx context.Context, name tableName) err
 		}
 	}
 	if err != nil {
-		return fmt.Errorf("remove the foreign keys of the copy: %w", err)
+		return fmt.Errorf("remove the foreign keys of the restored table: %w", err)
 	}
 	return nil
 }

@@ -129,7 +129,7 @@ func (c *call) publishHealth(ctx context.Context, h health) bool {
 	}
 	err := c.updateHealth(ctx, h)
 	if err != nil {
-		c.log.Warn("could not write the state of this node to Pacemaker's attributes; the next monitor tries again", "error", err)
+		c.log.Warn("could not write the health of this node to Pacemaker's attributes; the next monitor tries again", "error", err)
 	}
 	return err == nil
 }

@@ -46,7 +46,7 @@ func (c *call) repeatHangStatus(err error) error {
 		}
 	})
 	if writeErr != nil {
-		c.log.Warn("could not save the state of this node; Pacemaker may count this failure of the server twice", "error", writeErr)
+		c.log.Warn("could not save the agent's state file; Pacemaker may count this failure of the server twice", "error", writeErr)
 	}
 	if hangs && ocf.CodeOf(err) == ocf.NotRunning {
 		return ocf.Errorf(ocf.ErrGeneric, "%w", err)
@@ -200,7 +200,7 @@ func (c *call) evaluateStatus(ctx context.Context, st mariadb.Status) (ocf.Code,
 	}
 	if c.checkAttributes(ctx, st) && isPublished && h.text == "" {
 		if err := c.updateState(func(s *state) { s.attributesChecked = c.clock.Now() }); err != nil {
-			c.log.Warn("could not save the state of this node; the next monitor reads the attributes again", "error", err)
+			c.log.Warn("could not save the agent's state file; the next monitor reads the attributes again", "error", err)
 		}
 	}
 	return ocf.RunningPromoted, nil

@@ -126,7 +126,7 @@ func parseState(text string) (state, error) {
 			}
 			at, err := time.Parse(time.RFC3339Nano, value)
 			if err != nil {
-				return state{phase: stopped}, fmt.Errorf("read the state of this node: %w", err)
+				return state{phase: stopped}, fmt.Errorf("read the agent's state file: %w", err)
 			}
 			*f.time = at
 		}
@@ -138,7 +138,7 @@ func parseState(text string) (state, error) {
 		s.phase = stopped
 		return s, nil
 	}
-	return state{phase: stopped}, fmt.Errorf("read the state of this node: unknown phase %q", s.phase)
+	return state{phase: stopped}, fmt.Errorf("read the agent's state file: unknown phase %q", s.phase)
 }
 
 // loadState reads the saved state. If that fails, it assumes that the resource is stopped. If a
@@ -163,7 +163,7 @@ func (c *call) updateState(edit func(*state)) error {
 		return nil
 	}
 	if err := c.files.SaveState(next.String()); err != nil {
-		return fmt.Errorf("write the state of this node: %w", err)
+		return fmt.Errorf("write the agent's state file: %w", err)
 	}
 	c.state = next
 	return nil
@@ -218,7 +218,7 @@ func (c *call) lockNode(ctx context.Context, limit time.Duration) bool {
 	for begin := c.clock.Now(); ; {
 		isLockedByOther, err := c.files.Lock()
 		if err != nil {
-			c.log.Warn("could not lock this node; another action of the agent may run at the same time", "error", err)
+			c.log.Warn("could not take the agent's lock on this node; another action of the agent may run at the same time", "error", err)
 		}
 		if !isLockedByOther {
 			c.lockedFiles = c.files

@@ -32,7 +32,7 @@ func (c *call) stop(ctx context.Context) (ocf.Code, error) {
 	}
 	c.clearDegradedReason(ctx)
 	if err := c.enterPhase(stopped); err != nil {
-		c.log.Warn("could not save the state of this node", "error", err) // harmless: the next start replaces it
+		c.log.Warn("could not save the agent's state file", "error", err) // harmless: the next start replaces it
 	}
 	if err := reloaded(); err != nil {
 		c.log.Warn("systemd did not reload its configuration; run: systemctl daemon-reload", "error", err)

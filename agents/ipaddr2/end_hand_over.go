@@ -47,7 +47,7 @@ func (a *agent) endHandOver(ctx context.Context, req *ocf.Request) (ocf.Code, er
 		ended, err := a.kernel.EndConnections(ip, func(connection) bool { return true })
 		req.Log.Info("hand-over finished", "address", ip, "ended_connections", len(ended), "reason", reason)
 		if err := errors.Join(err, a.kernel.RemoveAddress(keptAddress(ip))); err != nil {
-			req.Log.Warn("not all connections have ended", "error", err)
+			req.Log.Warn("could not end all connections of the hand-over, or remove the floating IP from lo", "error", err)
 		}
 	}
 	// If this node has the address again, its start has cleaned up. This process must not do it later: the

@@ -33,7 +33,7 @@ func (a *agent) setForwarding(ctx context.Context, req *ocf.Request, s settings,
 // connections. After an error, the old nodes detect that no packets reach them (checkForwarding).
 func (a *agent) startForwarding(ctx context.Context, req *ocf.Request, s settings, link string) {
 	if err := a.setForwarding(ctx, req, s, link); err != nil {
-		req.Log.Warn("open connections to the previous node end", "error", err)
+		req.Log.Warn("could not forward packets, so open connections to the previous node end", "error", err)
 	}
 }
 

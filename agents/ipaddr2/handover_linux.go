@@ -83,7 +83,7 @@ func (netlinkKernel) KeepForTCP(ctx context.Context, ip netip.Addr, link string,
 		err = ignore(netlink.RouteDel(local), unix.ESRCH)
 	}
 	if err != nil {
-		return fmt.Errorf("keep %s for TCP: %w", ip, err)
+		return fmt.Errorf("keep %s on the interface lo for TCP: %w", ip, err)
 	}
 	return nil
 }

@@ -70,7 +70,7 @@ func dump[T any](ctx context.Context, table string, list func() ([]T, error)) ([
 			return nil, fmt.Errorf("list %s: %w", table, err)
 		}
 	}
-	return nil, fmt.Errorf("list %s: they changed while the agent read them; the next operation reads them again", table)
+	return nil, fmt.Errorf("list %s: the list changed while the agent read it; the next operation reads the list again", table)
 }
 
 // listLinks returns all links. netlink.LinkList would also request the virtual functions of the

@@ -32,7 +32,7 @@ func (d runDirectory) write(file, content string) error {
 		return fmt.Errorf("create %s: %w", d.path, err)
 	}
 	if err := os.WriteFile(file, []byte(content), 0o644); err != nil {
-		return fmt.Errorf("save the state of the resource: %w", err)
+		return fmt.Errorf("write a runtime file of the resource: %w", err)
 	}
 	return nil
 }
@@ -44,7 +44,7 @@ func (d runDirectory) read(file string) (string, error) {
 		return "", nil
 	}
 	if err != nil {
-		return "", fmt.Errorf("read the state of the resource: %w", err)
+		return "", fmt.Errorf("read a runtime file of the resource: %w", err)
 	}
 	return string(content), nil
 }
@@ -52,7 +52,7 @@ func (d runDirectory) read(file string) (string, error) {
 // delete deletes a file. It returns no error if the file does not exist.
 func (d runDirectory) delete(file string) error {
 	if err := os.Remove(file); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("delete the state of the resource: %w", err)
+		return fmt.Errorf("delete a runtime file of the resource: %w", err)
 	}
 	return nil
 }
@@ -114,7 +114,7 @@ func (d runDirectory) SecondBurstDue(instance string, now time.Time) (bool, erro
 		return false, nil
 	}
 	if err != nil {
-		return false, fmt.Errorf("read the state of the resource: %w", err)
+		return false, fmt.Errorf("read a runtime file of the resource: %w", err)
 	}
 	return true, d.delete(file)
 }

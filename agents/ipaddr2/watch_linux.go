@@ -18,12 +18,12 @@ var _ networkWatcher = netlinkWatcher{}
 func (netlinkKernel) WatchNetwork() (networkWatcher, error) {
 	socket, err := unix.Socket(unix.AF_NETLINK, unix.SOCK_RAW|unix.SOCK_CLOEXEC|unix.SOCK_NONBLOCK, unix.NETLINK_ROUTE)
 	if err != nil {
-		return nil, fmt.Errorf("watch the network: %w", os.NewSyscallError("socket", err))
+		return nil, fmt.Errorf("watch the network interfaces and addresses: %w", os.NewSyscallError("socket", err))
 	}
 	const groups = unix.RTMGRP_LINK | unix.RTMGRP_IPV4_IFADDR | unix.RTMGRP_IPV6_IFADDR
 	if err := unix.Bind(socket, &unix.SockaddrNetlink{Family: unix.AF_NETLINK, Groups: groups}); err != nil {
 		unix.Close(socket)
-		return nil, fmt.Errorf("watch the network: %w", os.NewSyscallError("bind", err))
+		return nil, fmt.Errorf("watch the network interfaces and addresses: %w", os.NewSyscallError("bind", err))
 	}
 	return netlinkWatcher{os.NewFile(uintptr(socket), "netlink")}, nil
 }

@@ -85,7 +85,7 @@ func sendRequest(ctx context.Context, c conn, message []byte, responseID uint32,
 		return nil, fmt.Errorf("%w: the response has only %d bytes", ErrMalformed, len(b))
 	}
 	if got := binary.NativeEndian.Uint32(b); got != responseID {
-		return nil, fmt.Errorf("%w: response %d instead of %d", ErrMalformed, got, responseID)
+		return nil, fmt.Errorf("%w: the response has the ID %d instead of %d", ErrMalformed, got, responseID)
 	}
 	if e := Error(binary.NativeEndian.Uint32(b[16:])); e != csOK {
 		return nil, e

@@ -299,8 +299,8 @@ func (c *cluster) isUp() bool {
 	return newServiceHistory(c.facts()).stateAt(time.Time{}) == serviceUp
 }
 
-// isDisabled reports whether an administrator disabled a resource, its clone or group, or all
-// resources.
+// isDisabled reports whether target-role is Stopped for a resource, its clone or its group, or
+// whether stop-all-resources is true.
 func (c *cluster) isDisabled(resource string) bool {
 	return c.settings[Change{Name: "stop-all-resources"}] == "true" || c.hasSetting(resource, "target-role", "Stopped")
 }

@@ -148,7 +148,7 @@ func (r *Record) UnmarshalJSON(text []byte) error {
 		computed
 	}
 	if err := json.Unmarshal(text, &all); err != nil {
-		return fmt.Errorf("read a record: %w", err)
+		return fmt.Errorf("read a record from JSON: %w", err)
 	}
 	*r = Record(all.stored)
 	for _, p := range all.Phases {

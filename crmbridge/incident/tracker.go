@@ -107,8 +107,8 @@ func (t *Tracker) add(e Event) bool {
 }
 
 // adoptClock converts the kept events of a boot to the clock at a moment after it was set, because
-// the clock is often wrong after a boot. If there is a record, its times must not change: they
-// identify the incident. Then later events are converted to the old clock instead.
+// the clock is often wrong after a boot. It does nothing if there is a record, because the times of
+// a record identify the incident. Later events then get the old clock when they are added.
 func (t *Tracker) adoptClock(set Moment) {
 	boot, known := t.boots[set.Boot]
 	if !known || len(t.written) > 0 {

@@ -126,7 +126,7 @@ func readBinary(in *bufio.Reader) ([]byte, error) {
 	// The buffer grows with the data, because n may be wrong.
 	var value bytes.Buffer
 	if copied, err := io.CopyN(&value, in, int64(n)); err != nil {
-		return nil, fmt.Errorf("only %d of %d bytes exist: %w", copied, n, err)
+		return nil, fmt.Errorf("the value has only %d of %d bytes: %w", copied, n, err)
 	}
 	if end, err := in.ReadByte(); err != nil || end != '\n' {
 		return nil, errors.New("no newline after the value")

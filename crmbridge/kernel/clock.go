@@ -25,7 +25,7 @@ func ReadClock() (Clock, error) {
 	var t unix.Timex
 	state, err := unix.Adjtimex(&t)
 	if err != nil {
-		return Clock{}, fmt.Errorf("read the state of the clock: %w", err)
+		return Clock{}, fmt.Errorf("read whether the clock is synchronised: %w", err)
 	}
 	return Clock{
 		Synchronized: state != unix.TIME_ERROR && t.Status&unix.STA_UNSYNC == 0,
@@ -114,7 +114,7 @@ func (s *ClockStepFollower) wait(ctx context.Context) error {
 	case ctx.Err() != nil:
 		return context.Cause(ctx)
 	case err == nil:
-		return errors.New("cannot detect changes of the clock: the kernel timer for this expired, although it never should")
+		return errors.New("cannot detect changes of the clock: the kernel timer that detects them expired unexpectedly")
 	}
 	return fmt.Errorf("cannot detect changes of the clock: %w", err)
 }

@@ -90,7 +90,8 @@ type corosyncView struct {
 	stayed   []uint32
 }
 
-// storeMembers stores the membership that Corosync reported at a time.
+// storeMembers stores the membership that Corosync reported at a time. If a node joins a quorate
+// partition, it also stores this time and the members that stayed.
 func (v *corosyncView) storeMembers(members []uint32, at time.Time) {
 	isNew := func(id uint32) bool { return !slices.Contains(v.members, id) }
 	if v.quorate != nil && *v.quorate && slices.ContainsFunc(members, isNew) {

@@ -39,7 +39,7 @@ type Patch struct {
 
 // ErrGap means that a patch does not follow the known version: a patch was missed, or the CIB was
 // replaced. Call Follow again.
-var ErrGap = errors.New("a change of the CIB is missing")
+var ErrGap = errors.New("crmbridge did not receive a change of the CIB")
 
 // CIB receives changes of the CIB, on a connection to ServiceCIB. It must only be used by one
 // goroutine at a time.

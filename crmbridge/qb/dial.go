@@ -105,7 +105,7 @@ func (d *Dialer) dial(ctx context.Context, service string) (_ *Conn, err error) 
 	}
 	l, err := newLink(setup, g)
 	if err != nil {
-		return nil, fmt.Errorf("open the transport (%v): %w", g.mode, err)
+		return nil, fmt.Errorf("open the IPC transport (%v): %w", g.mode, err)
 	}
 	return newConn(setup, l, g, peer, orDefault(d.QueueBytes, defaultQueue)), nil
 }

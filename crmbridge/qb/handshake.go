@@ -96,7 +96,7 @@ func parseHandshake(b []byte, ceiling int) (handshakeResponse, error) {
 // number.
 func refusalError(code int32) error {
 	if code > 0 || code < -4095 {
-		return fmt.Errorf("%w: the error code %d", ErrMalformed, code)
+		return fmt.Errorf("%w: the error code %d is out of range", ErrMalformed, code)
 	}
 	return syscall.Errno(-code)
 }

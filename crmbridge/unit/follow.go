@@ -99,7 +99,7 @@ func (f *Follower) subscribe(ctx context.Context, names []string) error {
 		err := f.conn.AddMatchSignalContext(ctx, dbus.WithMatchSender(systemd), dbus.WithMatchObjectPath(path),
 			dbus.WithMatchInterface(propertiesName), dbus.WithMatchMember("PropertiesChanged"))
 		if err != nil {
-			return fmt.Errorf("subscribe to %s: %w", name, err)
+			return fmt.Errorf("subscribe to changes of the unit %s: %w", name, err)
 		}
 		if err := f.readState(ctx, path); err != nil {
 			return err

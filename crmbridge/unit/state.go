@@ -79,7 +79,7 @@ func copyProperty[T any](m *merger, name string, to *T) {
 	}
 	t, ok := v.Value().(T)
 	if !ok {
-		m.err = errors.Join(m.err, fmt.Errorf("%w: %s of the type %s", ErrMalformed, name, v.Signature()))
+		m.err = errors.Join(m.err, fmt.Errorf("%w: the property %s has the unexpected type %s", ErrMalformed, name, v.Signature()))
 		return
 	}
 	*to = t

@@ -215,7 +215,7 @@ func checkStopIgnoresParameters(t *testing.T, a Agent, meta agentMetadata) {
 		}
 	}
 	if r := Call(t, a.Binary, nil, nil, "stop"); r.Code != 0 {
-		t.Errorf("no parameter at all: status %d: %s", r.Code, r.Stderr)
+		t.Errorf("stop without parameters: exit status %d: %s", r.Code, r.Stderr)
 	}
 }
 
@@ -228,10 +228,10 @@ func checkReasons(t *testing.T, a Agent, meta agentMetadata) {
 		env["OCF_RESKEY_"+p.Name] = strings.Repeat("\x01x", 300)
 		r := Call(t, a.Binary, env, nil, "validate-all")
 		if len(r.Reason()) > 128 {
-			t.Errorf("%s: a reason of %d characters; Pacemaker keeps 128", p.Name, len(r.Reason()))
+			t.Errorf("parameter %s: an exit reason of %d characters; Pacemaker keeps 128", p.Name, len(r.Reason()))
 		}
 		if r.Code != 0 && r.Reason() == "" {
-			t.Errorf("%s: status %d without a reason", p.Name, r.Code)
+			t.Errorf("parameter %s: status %d without an exit reason", p.Name, r.Code)
 		}
 	}
 }

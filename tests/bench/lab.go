@@ -132,7 +132,7 @@ func runRound(ctx context.Context, l *lab.Lab, series string, n int, traced bool
 	defer cancel()
 	out, err := l.Exec(ctx, testbed.Database, inNode, inside, "--series="+series, fmt.Sprintf("--round=%d", n), fmt.Sprintf("--trace=%t", traced))
 	if err != nil {
-		return nil, fmt.Errorf("measure in the node: %w", err)
+		return nil, fmt.Errorf("run a benchmark round on the node: %w", err)
 	}
 	return parseSamples([]byte(out))
 }

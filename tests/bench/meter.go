@@ -101,7 +101,7 @@ func (m *meter) measure(ctx context.Context, c call) (sample, error) {
 func runInCgroup(ctx context.Context, dir string, c call) (time.Duration, error) {
 	cgroup, err := os.Open(dir)
 	if err != nil {
-		return 0, fmt.Errorf("open a call's cgroup: %w", err)
+		return 0, fmt.Errorf("open the cgroup of an agent call: %w", err)
 	}
 	defer cgroup.Close()
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)

@@ -66,7 +66,7 @@ func readEarlier(dir string) (result.Run, bool, error) {
 }
 
 // isComplete reports whether a saved repetition need not be repeated. A repetition that a signal stopped is repeated,
-// unless it has violations.
+// unless it has lost writes or violations.
 func isComplete(f result.Fault) bool { return !f.Stopped || f.Lost > 0 || len(f.Violations) > 0 }
 
 // adoptEarlier gives c.run the ID, the start and the complete repetitions of the earlier run.

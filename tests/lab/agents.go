@@ -71,7 +71,7 @@ const heartbeatCommands = `/^pcs cluster cib /,$ {
 // Corosync, Galera and fencing stay. Only with [Holdfast] does it wait until the new resources run.
 func (l *Lab) SetAgents(ctx context.Context, variant Variant) error {
 	if _, err := l.Exec(ctx, setupNode, "bash", "-euc", deleteResources); err != nil {
-		return fmt.Errorf("delete the resources: %w", err)
+		return fmt.Errorf("delete the Pacemaker resources: %w", err)
 	}
 	crmbridge := "disable"
 	if variant == Holdfast {

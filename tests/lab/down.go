@@ -79,7 +79,7 @@ func RemoveLeftovers(ctx context.Context, state string) error {
 		errs = append(errs, os.RemoveAll(filepath.Join(state, name)))
 	}
 	if err := errors.Join(errs...); err != nil {
-		return fmt.Errorf("clean up %s: %w", state, err)
+		return fmt.Errorf("remove the lab's leftovers in %s: %w", state, err)
 	}
 	return nil
 }

@@ -53,7 +53,7 @@ func prepareDisks(ctx context.Context, state, kept, hash string) (found bool, er
 	// While the nodes run, their disks change. Without the mark, no lab boots them after a crash of
 	// the lab daemon.
 	if err := os.Remove(filepath.Join(state, keptFile)); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return false, fmt.Errorf("remove the mark of kept disks: %w", err)
+		return false, fmt.Errorf("remove the marker file of the kept disks: %w", err)
 	}
 	return found, clearLogs(state)
 }
@@ -73,7 +73,7 @@ func copyDisks(ctx context.Context, kept, state string) error {
 func hashNodes(tree string, debs []string) (string, error) {
 	image, err := os.Stat(tree)
 	if err != nil {
-		return "", fmt.Errorf("read the time of the node image: %w", err)
+		return "", fmt.Errorf("read the modification time of the node image: %w", err)
 	}
 	all := sha256.New()
 	fmt.Fprintln(all, tree, image.ModTime().UnixNano())

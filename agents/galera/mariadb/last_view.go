@@ -42,7 +42,7 @@ const tableMissing = "ERROR: 1146 "
 func (s *Service) LastView(ctx context.Context, options Options) (wsrep.View, error) {
 	defer os.RemoveAll("/run/" + viewDir)
 	if err := os.RemoveAll("/run/" + viewDir); err != nil { // the server does not replace an existing file
-		return wsrep.View{}, fmt.Errorf("delete an earlier view: %w", err)
+		return wsrep.View{}, fmt.Errorf("delete the old export of the last primary view: %w", err)
 	}
 	_, log, err := s.runHelper(ctx, options, lastViewProgram(options))
 	if err != nil {
@@ -59,7 +59,7 @@ func (s *Service) LastView(ctx context.Context, options Options) (wsrep.View, er
 }
 
 // lastViewError returns the error of LastView if the program has failed with err. log is the log of
-// the program.
+// the program. If it shows that the table is missing, the error is wsrep.ErrNoView.
 func lastViewError(log string, err error) error {
 	for line := range strings.Lines(log) {
 		if strings.HasPrefix(line, tableMissing) {

@@ -72,8 +72,8 @@ func (st Status) IsReceivingTransfer() bool {
 	return st.Committed == "" || st.Comment == "Joining: receiving State Transfer"
 }
 
-// HasJoined reports whether the server has received a state transfer, or was a donor, and still applies
-// the transactions since then.
+// HasJoined reports whether the server is in the primary component and in the state Joined: it has
+// received a state transfer, or was a donor, and still applies the transactions since then.
 func (st Status) HasJoined() bool { return st.ClusterStatus == Primary && st.State == StateJoined }
 
 // Degradation describes why a member of the primary component is not fully usable; "" if it is.

@@ -33,5 +33,5 @@ func wsrepState(state string) (Status, error) {
 	case "DISCONNECTED":
 		return Status{ClusterStatus: Disconnected, Comment: "Initialized", Closed: true}, nil
 	}
-	return Status{}, fmt.Errorf("the status file has the unknown state %q", state)
+	return Status{}, fmt.Errorf("wsrep_status_file has the unknown state %q", state)
 }

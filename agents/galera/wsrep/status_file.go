@@ -37,7 +37,7 @@ func ReadServerState(path, pidFile string) (string, error) {
 		return "", err
 	}
 	if info.ModTime().Before(started) {
-		return "", fmt.Errorf("%s is older than the server", path)
+		return "", fmt.Errorf("%s was last written before the server started", path)
 	}
 	text, err := os.ReadFile(path)
 	if err != nil {
@@ -54,7 +54,7 @@ func ParseServerState(text []byte) (string, error) {
 	_, value, _ := bytes.Cut(text[max(at, 0):], []byte(`"state":`))
 	quoted := bytes.SplitN(value, []byte(`"`), 3)
 	if at < 0 || len(quoted) < 3 {
-		return "", errors.New("the status file has no status")
+		return "", errors.New("wsrep_status_file contains no server state")
 	}
 	return string(quoted[1]), nil
 }

@@ -101,7 +101,7 @@ func (c *Cluster) Request(ctx context.Context, ch Change) error {
 		args = append(args, "--update", ch.Value)
 	}
 	if err := c.startDetached("attrd_updater", args...); err != nil {
-		return fmt.Errorf("change %s on %s: %w", ch.Name, ch.Node, err)
+		return fmt.Errorf("change the attribute %s on %s: %w", ch.Name, ch.Node, err)
 	}
 	return nil
 }

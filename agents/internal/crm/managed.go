@@ -15,7 +15,7 @@ func (c *Cluster) IsWanted(ctx context.Context, node, resource string) (bool, er
 	defer cancel()
 	root, err := readCIB(ctx)
 	if err != nil {
-		return false, fmt.Errorf("read whether Pacemaker wants %s on %s: %w", resource, node, err)
+		return false, fmt.Errorf("read whether Pacemaker wants to keep %s on %s: %w", resource, node, err)
 	}
 	return isWanted(root, node, resource), nil
 }

@@ -53,7 +53,7 @@ func nodeAttributes(root *etree.Element, nodes, pairs string) Attributes {
 func (c *Cluster) Stopped(ctx context.Context, resource string) ([]string, error) {
 	root, err := readCIB(ctx)
 	if err != nil {
-		return nil, fmt.Errorf("read the history of %s: %w", resource, err)
+		return nil, fmt.Errorf("read the operation history of %s: %w", resource, err)
 	}
 	return stoppedNodes(root, resource), nil
 }

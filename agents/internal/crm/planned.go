@@ -22,7 +22,7 @@ func (c *Cluster) CheckPlannedMove(ctx context.Context, node, resource string) e
 	defer cancel()
 	root, err := readCIB(ctx)
 	if err != nil {
-		return fmt.Errorf("read the state of the cluster: %w", err)
+		return fmt.Errorf("read the cluster's CIB: %w", err)
 	}
 	return checkPlannedMove(root, node, resource)
 }

@@ -106,7 +106,7 @@ func (c *cluster) setVariantOrRestart(ctx context.Context, v lab.Variant) (dataK
 func (c *cluster) prioritizeNodes(ctx context.Context) error {
 	script, err := os.ReadFile("tests/lab/prioritize-node")
 	if err != nil {
-		return fmt.Errorf("prioritize the nodes: %w", err)
+		return fmt.Errorf("read the script that prioritizes the nodes: %w", err)
 	}
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()

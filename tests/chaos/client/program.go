@@ -128,7 +128,7 @@ func parseAnswer(answer string) mariadb.Outcome {
 	}
 	number, err := strconv.ParseUint(value, 10, 16)
 	if err != nil {
-		return mariadb.Outcome{Verdict: ledger.Indeterminate, Class: mariadb.Unclassified, Err: fmt.Errorf("the client printed %q", answer)}
+		return mariadb.Outcome{Verdict: ledger.Indeterminate, Class: mariadb.Unclassified, Err: fmt.Errorf("the client printed the invalid answer %q", answer)}
 	}
 	return mariadb.Outcome{Verdict: ledger.Indeterminate, Class: mariadb.ClassOf(uint16(number)), Err: errors.New(answer)}
 }

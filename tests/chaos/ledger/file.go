@@ -84,7 +84,7 @@ func parse(line []byte) (Record, Verdict, error) {
 		return r, Indeterminate, err
 	}
 	if r.Run == "" {
-		return r, Indeterminate, errors.New("the record has no run")
+		return r, Indeterminate, errors.New("the record has no run ID")
 	}
 	if r.Verdict == Ended {
 		return r, Indeterminate, nil

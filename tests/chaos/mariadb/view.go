@@ -61,7 +61,7 @@ func (o *Observer) View(ctx context.Context) (View, Class, error) {
 	if err != nil {
 		o.Close()
 		class, _ := classifyStatement(err)
-		return View{}, class, fmt.Errorf("read the view of %s: %w", o.server.address, err)
+		return View{}, class, fmt.Errorf("read the Galera view of %s: %w", o.server.address, err)
 	}
 	return view, "", nil
 }

@@ -96,7 +96,7 @@ func (s *Server) Prune(ctx context.Context, run string, below uint64) error {
 	db := sql.OpenDB(s.connector)
 	defer db.Close()
 	if _, err := db.ExecContext(ctx, "DELETE FROM "+s.table+" WHERE run = ? AND id < ?", run, below); err != nil {
-		return fmt.Errorf("delete old rows of %s on %s: %w", run, s.address, err)
+		return fmt.Errorf("delete old rows of run %s on %s: %w", run, s.address, err)
 	}
 	return nil
 }

@@ -24,7 +24,7 @@ func Write(w io.Writer, run result.Run) error {
 	}
 	var out bytes.Buffer
 	if err := parsed.Execute(&out, newModel(run)); err != nil {
-		return fmt.Errorf("fill the page of run %s: %w", run.ID, err)
+		return fmt.Errorf("render the HTML page of run %s: %w", run.ID, err)
 	}
 	if _, err := out.WriteTo(w); err != nil {
 		return fmt.Errorf("write the page of run %s: %w", run.ID, err)

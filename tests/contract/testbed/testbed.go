@@ -99,7 +99,7 @@ func changeAddresses(ctx context.Context, l *lab.Lab, node, verb string) error {
 			args = []string{"ip", "addr", "del", a[0], "dev", "eth0"}
 		}
 		if _, err := l.Exec(ctx, node, args...); err != nil {
-			return fmt.Errorf("%s the addresses of %s: %w", verb, node, err)
+			return fmt.Errorf("run ip addr %s for eth0 of %s: %w", verb, node, err)
 		}
 	}
 	return nil

@@ -222,17 +222,17 @@ func CheckPhases(r incident.Record) error {
 	var sum time.Duration
 	for _, p := range r.Phases() {
 		if p.Duration != p.End.Sub(p.Begin) || p.Duration < 0 {
-			return fmt.Errorf("%s lasts %v from %s to %s", p.Name, p.Duration, formatTime(p.Begin), formatTime(p.End))
+			return fmt.Errorf("the phase %s lasts %v from %s to %s", p.Name, p.Duration, formatTime(p.Begin), formatTime(p.End))
 		}
 		if p.Path {
 			sum += p.Duration
 		}
 	}
 	if r.Occurrence.Known() && r.Detection.Known() && r.Occurrence.At.Sub(r.Detection.At) > maxOccurrenceError {
-		return fmt.Errorf("detected at %s, before it occurred at %s", formatTime(r.Detection.At), formatTime(r.Occurrence.At))
+		return fmt.Errorf("the failure was detected at %s, before it occurred at %s", formatTime(r.Detection.At), formatTime(r.Occurrence.At))
 	}
 	if interruption := r.Interruption(); sum != interruption {
-		return fmt.Errorf("the phases last %s and the interruption %s", formatMilliseconds(sum), formatMilliseconds(interruption))
+		return fmt.Errorf("the phases last %s in total, but the interruption lasts %s", formatMilliseconds(sum), formatMilliseconds(interruption))
 	}
 	return nil
 }

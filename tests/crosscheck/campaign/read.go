@@ -178,14 +178,14 @@ func (c *Campaign) addEntry(e journalEntry) error {
 	if e.Type == "record" {
 		revision := Revision{Node: e.Node, At: at}
 		if err := json.Unmarshal([]byte(e.Record), &revision.Record); err != nil {
-			return fmt.Errorf("parse its record: %w", err)
+			return fmt.Errorf("parse the entry's record: %w", err)
 		}
 		c.Revisions = append(c.Revisions, revision)
 		return nil
 	}
 	var event incident.Event
 	if err := json.Unmarshal([]byte(e.Event), &event); err != nil {
-		return fmt.Errorf("parse its event: %w", err)
+		return fmt.Errorf("parse the entry's event: %w", err)
 	}
 	if o, ok := endedOperation(event); ok {
 		c.operationEnds = append(c.operationEnds, operationEnd{o, at})
@@ -197,7 +197,7 @@ func (c *Campaign) addEntry(e journalEntry) error {
 func ReadJSON(file string, into any) error {
 	in, err := open(file)
 	if err != nil {
-		return fmt.Errorf("read a result: %w", err)
+		return fmt.Errorf("read a JSON result file: %w", err)
 	}
 	defer in.Close()
 	if err := json.NewDecoder(in).Decode(into); err != nil {

@@ -60,7 +60,7 @@ func setPortState(node string, cable Cable) error {
 		set = netlink.LinkSetDown
 	}
 	if err := set(port); err != nil {
-		return fmt.Errorf("change the cable of %s to %s: %w", node, cable, err)
+		return fmt.Errorf("change the network cable state of %s to %s: %w", node, cable, err)
 	}
 	return nil
 }

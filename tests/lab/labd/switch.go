@@ -61,7 +61,7 @@ func (d *daemon) Reset(ctx context.Context, reset power.Reset) error {
 	}
 	result := "done"
 	if err != nil {
-		err = fmt.Errorf("%s of %s: %w", reset.Type, reset.System, err)
+		err = fmt.Errorf("power action %s on %s: %w", reset.Type, reset.System, err)
 		result = err.Error()
 	}
 	d.powerLog.Printf("%s %-5s %-16s from %-22s %4d ms: %s", beginTime.Format("2006-01-02T15:04:05.000Z07:00"), reset.System, reset.Type,
