@@ -202,8 +202,8 @@ const (
 	synced        = "Synced"        // full member
 )
 
-// stopsServing reports whether a server changed to a state in which it rejects clients. A server that
-// connects to its peers did not accept clients before.
+// stopsServing reports whether a server began to disconnect, or a member fell back to the state
+// connected. A server that connects to its peers does not count: it did not accept clients before.
 func (e Event) stopsServing() bool {
 	wasMember := e.Change.Before != "disconnected" && e.Change.Before != "connected"
 	return e.Change.Value == disconnecting || e.Change.Value == connected && wasMember

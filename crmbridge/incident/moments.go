@@ -129,8 +129,8 @@ func (r factLog) correctHandOver(f Fact) Fact {
 	return f
 }
 
-// correctStop corrects the time of f, the stop of a floating IP, if writes had been failing on the
-// full disk of its node until then. previous is the fact before f about the same floating IP.
+// correctStop moves f, the stop of a floating IP, back by at most clockSlack, to the time until which
+// writes had been failing on the full disk of its node. previous is the fact before f about the same floating IP.
 func (r factLog) correctStop(f, previous Fact) Fact {
 	for _, full := range slices.Backward(r.bySubject[SubjectSpace].ofNode(f.Node)) {
 		if early := f.At.Sub(full.At); early > 0 && early <= clockSlack && full.At.After(previous.At) {

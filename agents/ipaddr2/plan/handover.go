@@ -17,8 +17,8 @@ func IsHandingOver(ip netip.Addr, n Network) bool {
 }
 
 // IsLocalClient reports whether a client of the floating IP ip runs on this node, also in a container or a
-// virtual machine with a network of its own. Packets of a machine in another network of this node may arrive
-// through a router.
+// virtual machine with a network of its own. A client in another physical network of this node is not local,
+// because its packets may arrive through a router.
 func IsLocalClient(client, ip netip.Addr, n Network) bool {
 	link, ok := n.Link(n.linkTo(client))
 	return len(n.AddressesOf(client)) > 0 || ok && link.Virtual && link.Name != n.linkTo(ip)

@@ -67,7 +67,8 @@ func (d *drawing) circle(class string, x, y, radius float64, title string) {
 		class, formatPercent(x), number(y), number(radius), html.EscapeString(title))
 }
 
-// group draws content whose coordinates are pixels relative to a position.
+// group draws content with its origin at x, in percent of the width, and y, in pixels. The coordinates
+// in content are pixels from that origin.
 func (d *drawing) group(x, y float64, class, content string) {
 	fmt.Fprintf(d, `<svg class="%s" x="%s" y="%s" overflow="visible">%s</svg>`, class, formatPercent(x), number(y), content)
 }
