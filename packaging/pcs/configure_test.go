@@ -237,6 +237,8 @@ touch --date=yesterday "$option_file"
 write_option_file $'# a new comment\nwsrep_cluster_address  = gcomm://db1,db2\nwsrep_on = ON'
 grep -q db2 "$option_file" || echo 'the addresses are not written'
 ! options_changed || echo 'new addresses and comments need a restart'
+next_step=yes write_option_file 'evs.suspect_timeout=PT1S'
+! options_changed || echo 'the last step of encrypt needs a restart'
 write_option_file $'wsrep_cluster_address  = gcomm://db1,db2\nwsrep_on = OFF'
 options_changed || echo 'another option needs no restart'`
 	out, err := exec.CommandContext(t.Context(), "bash", "-c", script, "test", t.TempDir()).CombinedOutput()

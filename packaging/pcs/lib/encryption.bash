@@ -175,13 +175,9 @@ require_tls() {
   restart
 }
 
-# restore_suspect_timeout sets the timeout in the option file and in the running server. The file
-# keeps its time, because the server does not need a restart.
+# restore_suspect_timeout sets the timeout in the option file and in the running server.
 restore_suspect_timeout() {
-  local written=''
-  [ "$dry_run" = yes ] || written=$(stat --format=%y "$option_file")
   write_step yes
-  run_quietly touch --date="$written" "$option_file"
   set_suspect_timeout "${setting[SUSPECT_TIMEOUT]}"
 }
 

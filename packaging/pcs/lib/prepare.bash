@@ -108,12 +108,13 @@ install_option_file() {
 
 # write_option_file TEXT: replaces the file atomically. If only comments and the addresses of the
 # nodes have changed, the file keeps its time, so that `restart` does not restart the server. The
-# agent passes the addresses to the server at each start.
+# agent passes the addresses to the server at each start. The file also keeps its time in the last
+# step of `encrypt`, which sets the new options in the running server.
 write_option_file() {
   local new=$option_file.new
   # set -e has no effect in a function whose status the caller checks.
   install -m 0644 /dev/stdin "$new" <<<"$1" && sync "$new" || return 1
-  if [ -e "$option_file" ] && [ "$(restart_options "$option_file")" = "$(restart_options "$new")" ]; then
+  if [[ -e $option_file && (${next_step:-} = yes || $(restart_options "$option_file") = "$(restart_options "$new")") ]]; then
     touch --reference="$option_file" "$new"
   fi
   mv "$new" "$option_file"
