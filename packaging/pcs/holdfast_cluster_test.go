@@ -121,7 +121,7 @@ func TestUsage(t *testing.T) {
 		{[]string{"upgrade", "--release="}, 2, "--release needs the name of a Debian release; use --release trixie"},
 		{[]string{"setup", "--release=trixie"}, 2, "--release and --yes are only for the action upgrade, not for setup"},
 		{[]string{"upgrade", "--other-backup"}, 2, "--other-backup is only for upgrade --release; omit it"},
-		{[]string{"setup", "--allow-read-only"}, 2, "--allow-read-only is only for upgrade, restart and encrypt; omit it"},
+		{[]string{"setup", "--allow-read-only"}, 2, "--allow-read-only is only for upgrade, restart, encrypt and rekey; omit it"},
 		{[]string{"upgrade", "--yes"}, 2, "--yes is only for upgrade --release; omit it"},
 		{[]string{"--settings"}, 2, "--settings needs a file"},
 		{[]string{"--settings", "/nonexistent", "check"}, 2, "/nonexistent does not exist; copy the example"},

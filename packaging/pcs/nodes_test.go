@@ -254,7 +254,7 @@ install --directory --mode=0700 DATA/removed.part
 chown --reference=DATA DATA/removed.part
 find DATA -mindepth 1 -maxdepth 1 ! -name removed[.-]* ! -name lost+found -exec mv --target-directory=DATA/removed.part {} +
 mv DATA/removed.part DATA/removed-20260101T000000Z
-rm -f PEM CRT
+rm -f PEM CRT CA
 mv CNF CNF.old`},
 	} {
 		t.Run(test.name, func(t *testing.T) {
@@ -266,7 +266,7 @@ mv CNF CNF.old`},
 			}
 			out, err := changeNodes(t, cluster, test.on, test.settings, test.action, "db4", "dry")
 			out = strings.NewReplacer(cluster+"/db4.data", "DATA", cluster+"/db4.cnf", "CNF",
-				cluster+"/db4.pem", "PEM", cluster+"/db4.crt", "CRT").Replace(out)
+				cluster+"/db4.pem", "PEM", cluster+"/db4.crt", "CRT", cluster+"/db4.ca", "CA").Replace(out)
 			out = regexp.MustCompile(`--owner=\d+ --group=\d+ --mode=\d+`).ReplaceAllString(out, "--owner=OWNER")
 			out = regexp.MustCompile("cibadmin --(create|delete) .*").ReplaceAllString(out, "$1 the turn")
 			if commands, _, _ := strings.Cut(out, "\ndb4 is "); err != nil || commands != test.want {

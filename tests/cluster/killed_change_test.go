@@ -13,11 +13,13 @@ import (
 )
 
 // killAfterChange is a bash script that kills holdfast-cluster after each change, but only once
-// after the same change. Each bash runs it at its start if BASH_ENV has its path. CHANGES is the
-// path of the file in which it stores the changes.
+// after the same change. A change is its message, together with the rolling change and the step of
+// encrypt to which it belongs. Each bash runs the script at its start if BASH_ENV has its path.
+// CHANGES is the path of the file in which it stores the changes.
 const killAfterChange = `set -o functrace
-trap '[ "${FUNCNAME[0]-} ${FUNCNAME[1]-}" != "say change" ] || grep -qsxF -e "$*" "$CHANGES" ||
-  { echo "$*" >>"$CHANGES"; kill -9 $$; }' DEBUG`
+trap '[[ "${FUNCNAME[0]-} ${FUNCNAME[1]-}" != "say "@(change|install_option_file) ]] ||
+  grep -qsxF -e "${task-}:${next_step-}:$*" "$CHANGES" ||
+  { echo "${task-}:${next_step-}:$*" >>"$CHANGES"; kill -9 $$; }' DEBUG`
 
 // TestKillAfterChange checks that killAfterChange works with the current holdfast-cluster.
 // Otherwise the tests on the lab would kill nothing.
@@ -48,7 +50,7 @@ func TestKillAfterChange(t *testing.T) {
 		t.Errorf("holdfast-cluster was not killed after its first change: %v\n%s", err, out)
 	}
 	changes, err := os.ReadFile(filepath.Join(dir, "changes"))
-	if got := strings.TrimSpace(string(changes)); got != "package lists updated" {
+	if got := strings.TrimSpace(string(changes)); got != "upgrade::package lists updated" {
 		t.Errorf("it was killed after %q, want its first change: %v", got, err)
 	}
 }

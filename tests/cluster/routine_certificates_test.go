@@ -18,14 +18,15 @@ func certificateCases() []routineCase {
 	return []routineCase{
 		{name: "encrypted-traffic", expected: "rows are encrypted on the network, also in state transfers with rsync, and only a node with a certificate can join", run: testEncryptedTraffic},
 		{name: "switched-to-encryption", expected: "a running cluster is switched to encryption, and the floating IP moves at most twice", run: testSwitchToEncryption},
-		{name: "certificates-renewed", expected: "servers use new certificates without a restart, and reject old ones after the secret was replaced", run: testRenewedCertificates},
+		{name: "certificates-renewed", expected: "servers use new certificates without a restart", run: testRenewedCertificates},
+		{name: "secrets-replaced", expected: "all secrets are replaced while the cluster serves, and a stolen certificate no longer lets a machine join", run: testReplacedSecrets},
 	}
 }
 
 // certificatesGuide returns the blocks of commands in the guide about certificates.
 func certificatesGuide(t *testing.T) []commandBlock {
 	t.Helper()
-	return readGuideBlocks(t, "certificates.md", 6)
+	return readGuideBlocks(t, "certificates.md", 8)
 }
 
 // captureTraffic is a Python program that saves the TCP traffic of a node, in a file for each port
@@ -129,29 +130,42 @@ func (f *fixture) useRsync(t *testing.T, node string) {
 	f.changeNode(t, node, fmt.Sprintf(setMethod, "rsync"), fmt.Sprintf(setMethod, "mariabackup"))
 }
 
-// checkJoinNeedsCertificate starts Galera's arbitrator on a node several times: with different
-// certificates, and without one. Like a server, it may join only with a certificate of the cluster.
+// nodeCertificate is the file with the certificates and the private key of a node.
+const nodeCertificate = "/etc/mysql/holdfast-galera.pem"
+
+// checkJoinNeedsCertificate checks that a machine can join only with a certificate of the cluster.
 func (f *fixture) checkJoinNeedsCertificate(t *testing.T, node string) {
 	t.Helper()
 	f.changeNode(t, node, `head -c 256 /dev/urandom > /var/tmp/foreign
 		SECRET=/var/tmp/foreign CERTIFICATE=/var/tmp/foreign.pem /usr/lib/holdfast/galera-certificate`, "rm -f /var/tmp/foreign*")
-	for _, test := range []struct {
-		name, certificate string
-		mayJoin           bool
-	}{
-		{"a certificate of the cluster", "/etc/mysql/holdfast-galera.pem", true},
-		{"no certificate", "", false},
-		{"a certificate of another cluster", "/var/tmp/foreign.pem", false},
-	} {
-		options := "gmcast.listen_addr=tcp://0.0.0.0:4599; pc.recovery=no"
-		if test.certificate != "" {
-			options += strings.ReplaceAll("; socket.ssl_ca=FILE; socket.ssl_cert=FILE; socket.ssl_key=FILE", "FILE", test.certificate)
-		}
-		out, _ := f.Exec(t.Context(), node, "sh", "-c", `exec timeout --signal=INT --kill-after=5 20 garbd "$@" 2>&1`, "garbd", "--name=foreign",
-			"--group=holdfast", "--address=gcomm://192.168.205.71,192.168.205.72", "--options="+options) // it ends with an error after the timeout or if it cannot join
-		if joined := strings.Contains(out, "New COMPONENT: primary = yes"); joined != test.mayJoin {
-			t.Errorf("with %s, the arbitrator joined: %v, want %v\n%s", test.name, joined, test.mayJoin, out)
-		}
+	f.checkJoin(t, node, nodeCertificate, true)
+	f.checkJoin(t, node, "", false)
+	f.checkJoin(t, node, "/var/tmp/foreign.pem", false)
+}
+
+// startOtherServer is a shell script that starts a second server with the provider options $1, and prints
+// its log. It stops the server when that has joined the cluster or has given up. The method of the
+// state transfer does not exist, so that a server that has joined ends at once.
+const startOtherServer = `dir=$(mktemp -d /var/tmp/server.XXXXXX); chown mysql "$dir"
+timeout --kill-after=5 60 mariadbd --no-defaults --user=mysql --datadir="$dir" --socket="$dir/socket" --skip-networking \
+	--binlog-format=ROW --wsrep-on --wsrep-provider=/usr/lib/galera/libgalera_smm.so --wsrep-cluster-name=holdfast \
+	--wsrep-cluster-address=gcomm://192.168.205.71,192.168.205.72 --wsrep-node-name=foreign --wsrep-sst-method=missing \
+	--wsrep-provider-options="gmcast.listen_addr=tcp://0.0.0.0:4599; gcache.size=1M; pc.wait_prim_timeout=PT10S$1" 2>&1
+rm -rf "$dir"`
+
+// checkJoin starts a second server on a node, with a certificate, or without one if this is "". The
+// server trusts the authority of the cluster, so that only the cluster can refuse the connection.
+func (f *fixture) checkJoin(t *testing.T, node, certificate string, mayJoin bool) {
+	t.Helper()
+	options := ""
+	if certificate != "" {
+		options = fmt.Sprintf("; socket.ssl_ca=%s; socket.ssl_cert=%s; socket.ssl_key=%[2]s", nodeCertificate, certificate)
+	}
+	log := f.run(t, node, "sh", "-c", startOtherServer, "sh", options)
+	hasJoined := strings.Contains(log, "New COMPONENT: primary = yes")
+	isRefused := strings.Contains(log, "failed to reach primary view")
+	if hasJoined != mayJoin || isRefused == mayJoin {
+		t.Errorf("with the certificate %q, the server joined: %v, want %v\n%s", certificate, hasJoined, mayJoin, log)
 	}
 }
 
@@ -223,18 +237,22 @@ func testSwitchToEncryption(t *testing.T, f *fixture) {
 			t.Errorf("check on %s:\n%s", node, found)
 		}
 	}
+	if f.needsRestart(t) {
+		t.Error("after the switch to encryption, check asks for another restart")
+	}
+	f.checkJoin(t, "db3", "", false)
 	f.undoAllChanges(t)
 	f.checkNoFailedActions(t)
 }
 
 // testRenewedCertificates follows the guide to renew the certificates, and kills the command after
 // each change. The servers must use the new certificates without a restart, and a node must be able
-// to rejoin. Then it replaces the secret of the certificates and the tokens of pcsd.
+// to rejoin.
 func testRenewedCertificates(t *testing.T, f *fixture) {
 	guide := certificatesGuide(t)
 	// The serial number of the certificate that the server sends to another node.
 	serial := func(n lab.Node) string {
-		return f.run(t, otherNode(n.Name), "sh", "-ec", `file=/etc/mysql/holdfast-galera.pem
+		return f.run(t, otherNode(n.Name), "sh", "-ec", `file=`+nodeCertificate+`
 			timeout 10 openssl s_client -connect "$1:4567" -cert $file -key $file </dev/null 2>/dev/null | openssl x509 -noout -serial`, "sh", n.Address)
 	}
 	f.measurePlannedMove(t)
@@ -268,38 +286,54 @@ func testRenewedCertificates(t *testing.T, f *fixture) {
 	f.waitHealthy(t, others[1])
 	f.waitSynced(t)
 	f.checkIST(t, others[0])
-	f.replaceSecret(t, guide[4].commands)
-	f.replaceTokens(t, guide[5].commands)
 	f.checkNoFailedActions(t)
 }
 
-// replaceSecret runs the commands of the guide for a stolen node, which replace the secret of the
-// certificate authority. Afterwards, an old certificate must be invalid.
-func (f *fixture) replaceSecret(t *testing.T, commands string) {
-	t.Helper()
-	const secretFile, certificate, stolen = "/etc/pacemaker/authkey", "/etc/mysql/holdfast-galera.pem", "/root/stolen.pem"
-	f.run(t, "db1", "cp", certificate, stolen)
-	for line := range strings.Lines(commands) {
-		f.runWhereStated(t, line)
-		if !strings.Contains(line, "copy the file") {
-			continue
+// testReplacedSecrets follows the guide for a stolen node, and kills "holdfast-cluster rekey" after each
+// change. Only this command may restart the servers.
+func testReplacedSecrets(t *testing.T, f *fixture) {
+	const stolen, newSecret = "/var/tmp/stolen.pem", "/etc/pacemaker/authkey.new"
+	guide := certificatesGuide(t)
+	f.changeNode(t, "db3", "cp --preserve "+nodeCertificate+" "+stolen, "rm -f "+stolen)
+	f.checkJoin(t, "db3", stolen, true)
+	f.waitSynced(t)
+	f.measurePlannedMove(t)
+	servers, begin := f.serverStartIDs(t), time.Now()
+	f.replaceTokens(t, guide[4].commands)
+	f.replaceCorosyncSecret(t, guide[5].commands)
+	f.checkServersNotRestarted(t, "with the new secret of Corosync", servers)
+	f.checkInterruption(t, "with the new secret of Corosync", begin, 0)
+
+	f.run(t, "db1", "sh", "-ec", guide[6].commands)
+	secret := f.run(t, "db1", "cat", newSecret)
+	for _, node := range lab.NodeNames()[1:] {
+		if _, err := f.ExecInput(t.Context(), node, strings.NewReader(secret), "sh", "-c", "cat >"+newSecret); err != nil {
+			t.Fatal(err)
 		}
-		secret := f.run(t, "db1", "cat", secretFile)
-		for _, node := range lab.NodeNames()[1:] {
-			if _, err := f.ExecInput(t.Context(), node, strings.NewReader(secret), "sh", "-c", "cat >"+secretFile); err != nil {
-				t.Fatal(err)
-			}
+	}
+	const unfinished = "rekey has not finished"
+	if found := f.runCheck(t.Context(), "db1"); !strings.Contains(found, unfinished) {
+		t.Errorf("check does not find the new secret:\n%s", found)
+	}
+	f.runRollingChange(t, runWithKills, guide[7].commands)
+	if found := f.runCheck(t.Context(), "db1"); strings.Contains(found, unfinished) {
+		t.Errorf("check after rekey:\n%s", found)
+	}
+	f.checkJoin(t, "db3", stolen, false)
+}
+
+// replaceCorosyncSecret runs the command of the guide. Afterwards, all nodes must have the same new secret.
+func (f *fixture) replaceCorosyncSecret(t *testing.T, command string) {
+	t.Helper()
+	read := func(node string) string { return f.run(t, node, "sha256sum", "/etc/corosync/authkey") }
+	old := read("db1")
+	f.runWhereStated(t, command)
+	for _, node := range lab.NodeNames() {
+		if now := read(node); now == old || now != read("db1") {
+			t.Errorf("%s has the old secret of Corosync, or another one than db1", node)
 		}
 	}
 	f.waitHealthy(t, "db1")
-	f.waitSynced(t)
-	for _, node := range lab.NodeNames() {
-		f.run(t, node, "openssl", "verify", "-CAfile", certificate, certificate)
-	}
-	if out, err := f.Exec(t.Context(), "db1", "openssl", "verify", "-CAfile", certificate, stolen); err == nil {
-		t.Errorf("the new certificate authority accepts a stolen certificate: %s", out)
-	}
-	f.run(t, "db1", "rm", stolen)
 }
 
 // replaceTokens runs the commands of the guide for a stolen node that replace the tokens of pcsd. The

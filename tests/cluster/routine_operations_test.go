@@ -22,6 +22,8 @@ func operationCases() []routineCase {
 		{name: "rolling-restart", expected: "the servers restart with new options one after another, the one with the floating IP last, and open transactions can commit", run: testRollingRestart},
 		{name: "rolling-restart-degraded", expected: "a node keeps the turn while its server is read-only, desynced or unfit, also if root has a password", run: testDegradedRestart},
 		{name: "interrupted-upgrade", expected: "an upgrade finishes after apt has failed, was killed several times, or has unpacked a package only in part", run: testInterruptedUpgrade},
+		{name: "killed-upgrade", expected: "an upgrade finishes on all nodes although it is killed after each change", run: testKilledUpgrade},
+		{name: "killed-restart", expected: "each server restarts once although the command is killed after each change", run: testKilledRestart},
 		{name: "check-findings", expected: "check finds problems that pcs status does not show", run: testCheckFindings},
 		{name: "handbook", expected: "the commands of the handbook have the described effects", run: testHandbook},
 		{name: "crmsh", expected: "the agents work with crmsh", run: testCrmsh},
@@ -78,19 +80,18 @@ func upgradesGuide(t *testing.T) []commandBlock {
 	return readGuideBlocks(t, "upgrades.md", 9)
 }
 
-// runRollingGuide runs a block of commands of the guide about upgrades on all nodes at once, and
-// waits until the cluster is healthy. Each server must have restarted once and rejoined with IST.
+// runRollingChange runs commands on all nodes at once, and waits until the cluster is healthy.
+// script is runOnce or runWithKills. Each server must have restarted once and rejoined with IST.
 // The node with the floating IP must have been the last one. Meanwhile, a client always has an open
 // transaction, and another one is idle. Neither may get an error, although they repeat nothing.
-func (f *fixture) runRollingGuide(t *testing.T, block int) {
+func (f *fixture) runRollingChange(t *testing.T, script, commands string) {
 	t.Helper()
-	guide := upgradesGuide(t)
 	f.requireHandOver(t)
 	f.measurePlannedMove(t)
 	holder, others := f.holder(t)
 	clients := f.startSteadyClients(t, "job", "pool")
 	begin := time.Now()
-	if err := f.runOnAllNodes(t.Context(), "sh", "-ec", guide[block].commands); err != nil {
+	if err := f.runOnAllNodes(t.Context(), "sh", "-ec", script, "sh", commands); err != nil {
 		t.Fatal(err)
 	}
 	f.waitHealthy(t, "db1")
@@ -126,9 +127,15 @@ func (f *fixture) serverStartTime(t *testing.T, node string) int {
 
 // testRollingUpgrade upgrades the packages of MariaDB, Galera and Pacemaker with the commands of
 // the guide.
-func testRollingUpgrade(t *testing.T, f *fixture) {
+func testRollingUpgrade(t *testing.T, f *fixture) { f.upgradePackages(t, runOnce) }
+
+// testKilledUpgrade is testRollingUpgrade, but kills the command after each change.
+func testKilledUpgrade(t *testing.T, f *fixture) { f.upgradePackages(t, runWithKills) }
+
+func (f *fixture) upgradePackages(t *testing.T, script string) {
+	t.Helper()
 	f.offerNewerPackages(t, []string{"mariadb-server", "galera-4", "pacemaker", "corosync"}, lab.NodeNames()...)
-	f.runRollingGuide(t, 1)
+	f.runRollingChange(t, script, upgradesGuide(t)[1].commands)
 	for _, node := range lab.NodeNames() {
 		f.checkPackagesUpgraded(t, node)
 	}
@@ -136,14 +143,21 @@ func testRollingUpgrade(t *testing.T, f *fixture) {
 
 // testRollingRestart changes an option of all servers, and restarts them with the commands of the
 // guide.
-func testRollingRestart(t *testing.T, f *fixture) {
+func testRollingRestart(t *testing.T, f *fixture) { f.restartWithOption(t, runOnce, "77") }
+
+// testKilledRestart is testRollingRestart, but kills the command after each change. The option has
+// another value, because the servers may still have that of the other case.
+func testKilledRestart(t *testing.T, f *fixture) { f.restartWithOption(t, runWithKills, "78") }
+
+func (f *fixture) restartWithOption(t *testing.T, script, backLog string) {
+	t.Helper()
 	for _, node := range lab.NodeNames() {
-		f.addServerOption(t, node, "back_log=77")
+		f.addServerOption(t, node, "back_log="+backLog)
 	}
-	f.runRollingGuide(t, 3)
+	f.runRollingChange(t, script, upgradesGuide(t)[3].commands)
 	for _, node := range lab.NodeNames() {
-		if got := f.runSQL(t, node, "SELECT @@back_log"); got != "77" {
-			t.Errorf("the server of %s has back_log=%s, want 77 as in its option file", node, got)
+		if got := f.runSQL(t, node, "SELECT @@back_log"); got != backLog {
+			t.Errorf("the server of %s has back_log=%s, want %s as in its option file", node, got, backLog)
 		}
 	}
 }
@@ -301,7 +315,7 @@ func testHandbook(t *testing.T, f *fixture) {
 		case strings.Contains(b.commands, "ALTER TABLE orders"):
 			node = "db1"
 			f.runSQL(t, node, "CREATE DATABASE IF NOT EXISTS shop; CREATE OR REPLACE TABLE shop.orders (n INT PRIMARY KEY)")
-		case node == "example": // the installation, which is already done
+		case node == "example": // the installation, which testInterruptedSetup runs
 			continue
 		case !slices.Contains(lab.NodeNames(), node):
 			_, others := f.holder(t)

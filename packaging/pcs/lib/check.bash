@@ -45,6 +45,7 @@ check_everything() {
   check_peers "$name"
   check_fence_devices
   check_encryption
+  check_rekey
   check_readiness
 }
 

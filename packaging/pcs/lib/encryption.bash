@@ -5,6 +5,9 @@
 # The file with the certificate of this node, the certificate of the authority, and the private key.
 # galera-certificate writes it.
 certificate=/etc/mysql/holdfast-galera.pem
+# The authorities that this node also trusts. The file exists only during holdfast-cluster rekey.
+authorities=/etc/mysql/holdfast-galera.ca
+issuer=/usr/lib/holdfast/galera-certificate
 
 # The steps to encryption. A node takes a step only when every node has taken the previous step, so
 # that the nodes can always connect to each other.
@@ -50,6 +53,12 @@ encrypt() {
 # renew issues a new certificate for this node at once. The old certificate stays valid until it
 # expires.
 renew() {
+  require_own_certificates
+  change "$node has a new certificate, and the server uses the new certificate" "$issuer" renew
+}
+
+# require_own_certificates ends the script unless the servers use the certificates of galera-certificate.
+require_own_certificates() {
   local step
   step=$(encryption_step)
   case $step in
@@ -57,7 +66,6 @@ renew() {
   other) die 'another option file sets the certificates, so you must renew them yourself: %s' "$(other_certificates | paste -sd ' ')" ;;
   *) die 'the servers run with ENCRYPTION=%s; run holdfast-cluster encrypt on every node first' "$step" ;;
   esac
-  change "$node has a new certificate, and the server uses the new certificate" /usr/lib/holdfast/galera-certificate renew
 }
 
 # require_equal_encryption NODE ends the script if the server of a new node could not connect to the
@@ -123,11 +131,11 @@ authority() {
 # require_one_authority ends the script if the servers would reject each other. pcs copies the same
 # secret to all nodes, but in a cluster without pcs the nodes can have different secrets.
 require_one_authority() {
-  local name authorities
-  authorities=$(for name in "${nodes[@]}"; do
+  local name count
+  count=$(for name in "${nodes[@]}"; do
     node_attribute "$name" holdfast-authority || echo none
   done | sort -u | wc -l)
-  [ "$authorities" -ne 1 ] || return 0
+  [ "$count" -ne 1 ] || return 0
   run_quietly crm_attribute --node "$node" --name holdfast-encryption --delete
   die '/etc/pacemaker/authkey is not the same on all nodes; copy the file from one node to the others, and run holdfast-cluster encrypt again'
 }

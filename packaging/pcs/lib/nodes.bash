@@ -358,7 +358,7 @@ reset_machine() {
   disable_mariadb_unit
   move_data "${variable[datadir]%/}"
   # A machine with this certificate can join the cluster.
-  run_quietly rm -f "$certificate" "${certificate%.pem}.crt"
+  run_quietly rm -f "$certificate" "${certificate%.pem}".{crt,ca}
   change "$option_file renamed to $option_file.old" mv "$option_file" "$option_file.old"
 }
 
