@@ -191,6 +191,16 @@ func (f *fixture) finishReleaseUpgrade(t *testing.T) {
 	f.checkNoFailedActions(t)
 }
 
+// TestReleaseGuide checks that the guide has the commands that offerRelease and upgradeNode run.
+func TestReleaseGuide(t *testing.T) {
+	guide := upgradesGuide(t)
+	for i, want := range []string{"holdfast-cluster upgrade", releaseUpgrade, releaseUpgrade + " --yes\nreboot", releaseUpgrade} {
+		if got := guide[5+i].commands; got != want+"\n" {
+			t.Errorf("the guide has the commands %q, but the cases run %q", got, want)
+		}
+	}
+}
+
 // testReleaseUpgrade upgrades a cluster with holdfast-backup and binary logs.
 func testReleaseUpgrade(t *testing.T, f *fixture) {
 	f.installBackupWithLogs(t)

@@ -3,6 +3,7 @@
 package cluster
 
 import (
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -32,6 +33,32 @@ while status=0; sh -ec "$1" || status=$?; [ $status = 137 ]; do :; done
 [ $status = 0 ]
 cat $CHANGES`
 
+// installAsInHandbook runs the commands of the handbook that install a node, and kills
+// holdfast-cluster after each change. Configure replaces the interactive commands.
+func (f *fixture) installAsInHandbook(t *testing.T, node string) {
+	t.Helper()
+	for _, deb := range f.options.Debs {
+		if err := f.CopyToNode(t.Context(), node, deb, "/root/"+filepath.Base(deb)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	f.run(t, node, "dpkg", "--purge", "holdfast-cluster", "holdfast-agents")
+	for line := range strings.Lines(findCommands(t, "handbook.md", "apt install")) {
+		switch program, _, _ := strings.Cut(line, " "); program {
+		case "passwd":
+		case "editor":
+			if err := f.Configure(t.Context(), node, clusterSettings()); err != nil {
+				t.Fatal(err)
+			}
+		case "holdfast-cluster":
+			f.runWithTimeout(t, 2*defaultTimeout, node, "sh", "-ec", runWithKills, "sh", line)
+		default:
+			// The handbook names the packages for amd64.
+			f.run(t, node, "sh", "-ec", "cd /root; yes | "+strings.ReplaceAll(line, "_amd64", "_$(dpkg --print-architecture)"))
+		}
+	}
+}
+
 // testInterruptedSetup kills holdfast-cluster prepare and setup after each change, and runs them
 // again. They must finish, and must then have nothing to do. A later setup prints the problems that
 // check finds.
@@ -40,13 +67,7 @@ func testInterruptedSetup(t *testing.T, f *fixture) {
 		t.Fatal(err)
 	}
 	for _, node := range lab.NodeNames() {
-		if err := f.Configure(t.Context(), node, clusterSettings()); err != nil {
-			t.Fatal(err)
-		}
-	}
-	err := f.runOnAllNodes(t.Context(), "sh", "-ec", runWithKills, "sh", "holdfast-cluster prepare")
-	if err != nil {
-		t.Fatal(err)
+		f.installAsInHandbook(t, node)
 	}
 	// Also kill setup while pcs creates the cluster: corosync.conf has not reached all nodes.
 	f.run(t, "db1", "bash", "-c", `setsid holdfast-cluster setup & until [ -e /etc/corosync/corosync.conf ]; do sleep 0.05; done; kill -9 -- -$!`)
