@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -20,21 +21,32 @@ func backupCases() []routineCase {
 		{name: "backup-under-load", expected: "no write takes half a second longer during a backup", ownCluster: true, run: testBackupUnderLoad},
 		{name: "backup-dropped-table", expected: "a dropped table returns with all rows from before the chosen point, and no later ones", run: testDroppedTable},
 		{name: "backup-failures", expected: "a failed backup ends with one sentence, and no earlier backup is lost", run: testFailedBackups},
-		{name: "backup-node", expected: "the units back up a node without the floating IP, and a restored node receives only the writes since the backup", run: testRestoredNode},
-		{name: "backup-cluster", expected: "the whole cluster returns to a point in time, and undo brings the later data back", ownCluster: true, run: testRestoredCluster},
-		{name: "backup-lost-cluster", expected: "a new cluster gets all data of the lost one from the store", ownCluster: true, run: testLostCluster},
+		{name: "backup-retention", expected: "an old backup is deleted only when enough newer ones are proven", run: testRetention},
+		{name: "backup-node", expected: "the units back up a node without the floating IP; its restore can be killed, repeated and undone, and needs only IST", run: testRestoredNode},
+		{name: "backup-cluster", expected: "the whole cluster returns to the state before a transaction although the restore is killed, and undo brings the later data back", ownCluster: true, run: testRestoredCluster},
+		{name: "backup-lost-cluster", expected: "a new cluster gets all data of the lost one from the store, or those from before a time", ownCluster: true, run: testLostCluster},
 	}
 }
 
 // testBackupUnderLoad compares the slowest write during a full and an incremental backup with the
-// slowest one of a minute without a backup.
+// slowest one of a minute without a backup. No write may fail. The database has 200 MB.
 func testBackupUnderLoad(t *testing.T, f *fixture) {
 	node := f.prepareBackups(t)
+	f.runSQL(t, node, "CREATE DATABASE shop; CREATE TABLE shop.pictures (id INT AUTO_INCREMENT PRIMARY KEY, content BLOB)")
+	for range 20 {
+		f.runSQL(t, node, "INSERT INTO shop.pictures (content) SELECT RANDOM_BYTES(1000) FROM shop.seq_1_to_10000")
+	}
+	for _, n := range lab.NodeNames() {
+		f.runSQL(t, n, "SET wsrep_sync_wait=1; SELECT COUNT(*) FROM shop.pictures") // waits until the node has all rows
+	}
 	slowestWrite := func(command ...string) time.Duration {
 		v, log, err := f.runChaos(t.Context(), []string{"--limit", "30m", "--interval", "20ms", "--timeout", "10s"}, command...)
 		t.Logf("%s", log)
 		if err != nil {
 			t.Fatal(err)
+		}
+		if len(v.Errors) > 0 {
+			t.Errorf("writes have failed during %v: %v", command, v.Errors)
 		}
 		return v.LongestWrite
 	}
@@ -42,15 +54,16 @@ func testBackupUnderLoad(t *testing.T, f *fixture) {
 	for _, kind := range []string{"--full", "--now"} {
 		slowest := slowestWrite(f.labctl, "--state", f.State(), "exec", node, "--", "holdfast-backup", "run", "--here", "--now", kind)
 		t.Logf("slowest write with %s %v, without a backup %v", kind, slowest, usual)
+		f.result.interruption = interruption{max(slowest, f.result.interruption.duration), usual, "without a backup"}
 		if slowest > usual+500*time.Millisecond {
 			t.Errorf("with %s, a write took %v, but only %v without a backup", kind, slowest, usual)
 		}
 	}
 	f.checkBackups(t, node, "full", "full", "incremental")
-	// The first backup is older than the table of chaos.
-	for _, b := range f.listBackups(t, node)[1:] {
-		if b.Counted == 0 {
-			t.Errorf("the proof of the %s backup %s has compared the rows of no table", b.Kind, b.ID)
+	tables := f.runSQL(t, node, "SELECT COUNT(*) FROM information_schema.TABLES WHERE TABLE_SCHEMA IN ('chaos', 'shop', 'holdfast')")
+	for _, b := range f.listBackups(t, node)[1:] { // the first backup is older than these tables
+		if strconv.Itoa(b.Counted) != tables {
+			t.Errorf("the proof of the %s backup %s has compared the rows of %d tables, want %s", b.Kind, b.ID, b.Counted, tables)
 		}
 	}
 }
@@ -77,7 +90,7 @@ func (f *fixture) findTransaction(t *testing.T, node, text string) string {
 }
 
 // testDroppedTable drops a table, and restores it twice: as it was just before, and with another
-// name, as it was some seconds earlier.
+// name, as it was some seconds earlier. It also restores the data files with the table.
 func testDroppedTable(t *testing.T, f *fixture) {
 	node := f.prepareBackups(t)
 	f.fillOrders(t)
@@ -102,6 +115,8 @@ func testDroppedTable(t *testing.T, f *fixture) {
 			t.Errorf("%s has %q rows in total and from after %s, want %q", n, got, at, want)
 		}
 	}
+	f.changeNode(t, node, "holdfast-backup restore files /srv/restored --before "+transaction, "rm -rf /srv/restored")
+	f.run(t, node, "test", "-s", "/srv/restored/shop/orders.ibd")
 	f.runSQL(t, node, "DROP DATABASE shop")
 }
 
@@ -161,6 +176,12 @@ func testFailedBackups(t *testing.T, f *fixture) {
 	f.checkFailedBackup(t, node, run+" --settings /root/small.conf", "/srv/small/work/holdfast-backup.work."+node+" has")
 	f.checkFailedBackup(t, node, run+" --settings /root/unreachable.conf", "sftp:backup@127.0.0.1:/srv/store is not available")
 
+	// The disk fills up during the copy.
+	f.run(t, node, "mount", "-o", "remount,size=2G", "/srv/small")
+	f.checkFailedBackup(t, node, run+` --settings /root/small.conf &
+		until pkill --signal STOP --exact mariadb-backup; do sleep 0.02; done
+		mount -o remount,size=$(($(df --output=used /srv/small | tail -n 1) + 4))k /srv/small; wait $!`, "/srv/small/work/holdfast-backup.work."+node+" has")
+
 	// The store has room for the lock of restic, but not for the data.
 	f.run(t, node, "sh", "-ec", `mount -o remount,size=$(($(df --output=used "$0" | tail -n 1) + 16))k "$0"`, backupStore)
 	f.checkFailedBackup(t, node, run, "no space left on device")
@@ -176,6 +197,46 @@ func testFailedBackups(t *testing.T, f *fixture) {
 	for _, id := range proven {
 		f.runBackupCommand(t, node, "verify", id)
 	}
+}
+
+// resticInThePast replaces restic. Its snapshots look as if they were made DAYS days ago.
+const resticInThePast = `#!/bin/bash
+shopt -s extglob
+past=(date --date="$DAYS days ago")
+[ "$1" != backup ] || set -- "${@/begun=+([0-9])/begun=$("${past[@]}" +%s)}" --time "$("${past[@]}" '+%F %T')"
+exec /usr/bin/restic "$@"`
+
+// testRetention makes full backups in the past, with KEEP_CHAINS=2. Only the third one may delete the
+// first one, although that is a year old.
+func testRetention(t *testing.T, f *fixture) {
+	_, others := f.holder(t)
+	node := others[0]
+	f.installBackup(t, node)
+	f.createStore(t, node)
+	const restic = "/usr/local/bin/restic"
+	f.changeNode(t, node, "echo KEEP_CHAINS=2 >>"+backupSettings+"; cat >"+restic+" <<'END'\n"+resticInThePast+"\nEND\nchmod +x "+restic,
+		"rm "+restic+"; dpkg --purge holdfast-backup")
+	var made []string
+	for _, days := range []int{365, 200, 100} {
+		f.runWithTimeout(t, 4*defaultTimeout, node, "env", fmt.Sprint("DAYS=", days), "holdfast-backup", "run", "--here", "--now", "--full")
+		kept := f.provenBackups(t, node)
+		made = append(made, kept[len(kept)-1])
+		if want := made[max(0, len(made)-2):]; !slices.Equal(kept, want) {
+			t.Fatalf("after the backup of %d days ago, the store has %v, want %v", days, kept, want)
+		}
+	}
+	f.run(t, node, "sh", "-ec", "set -a; . "+backupSettings+"; restic check --check-unused")
+	f.runBackupCommand(t, node, "verify", made[1])
+}
+
+// killRestore runs a command of holdfast-backup, and kills it when its restore has reached a step. If the
+// command ends before, the test ends.
+func (f *fixture) killRestore(t *testing.T, node, command, step string) {
+	t.Helper()
+	f.runWithTimeout(t, 4*defaultTimeout, node, "bash", "-ec", `exec >&2
+		`+strings.TrimSpace(command)+` &
+		until grep -qsE '"step": ?"`+step+`"' /var/lib/holdfast-backup/restore.json; do kill -0 $!; sleep 0.02; done
+		kill -9 $!`)
 }
 
 // checkOldData fails the test if a restore has not kept the previous data of a node. In the lab,
@@ -204,17 +265,23 @@ func (f *fixture) backUpWithUnits(t *testing.T) (node string) {
 	return node
 }
 
-// testRestoredNode restores the data of one node while clients write. The node must rejoin with IST
-// and keep its old data.
+// testRestoredNode restores the data of one node while clients write, and undoes this. It kills the restore
+// in each step that takes some time. The node must rejoin with IST and keep its old data.
 func testRestoredNode(t *testing.T, f *fixture) {
 	f.installBackupWithLogs(t)
 	node := f.backUpWithUnits(t)
-	f.runBackupCommand(t, node, "restore", "node", "--yes")
-	f.waitHealthy(t, "db1")
-	f.waitSynced(t)
-	f.checkIST(t, node)
-	f.checkOldData(t, node)
-	f.run(t, node, "sh", "-ec", "rm -r /var/lib/mysql/.holdfast-backup.sst/* /var/lib/mysql-binlog.before-*")
+	restore := findCommands(t, backupGuide, "restore node")
+	for _, step := range []string{"preparing", "prepared", "starting"} {
+		f.killRestore(t, node, restore, step)
+	}
+	for _, command := range []string{restore, "holdfast-backup undo --yes"} {
+		t.Log(f.runWithTimeout(t, 4*defaultTimeout, node, "sh", "-ec", command))
+		f.waitHealthy(t, "db1")
+		f.waitSynced(t)
+		f.checkIST(t, node)
+		f.checkOldData(t, node)
+	}
+	f.run(t, node, "sh", "-ec", "rm -r /var/lib/mysql/.holdfast-backup.sst/* /var/lib/mysql-binlog.restored-*")
 }
 
 // replaceOtherData lets the other nodes join with SST after the cluster was restored on one node.
@@ -235,7 +302,8 @@ func (f *fixture) replaceOtherData(t *testing.T, restored string) {
 }
 
 // testRestoredCluster deletes all rows of a table, restores the whole cluster to the state just
-// before, and undoes the restore. Meanwhile, a client writes on another node, until the servers stop.
+// before, and undoes the restore. The restore is killed once. Meanwhile, a client writes on another node,
+// until the servers stop.
 func testRestoredCluster(t *testing.T, f *fixture) {
 	const clusterUUID = "SHOW STATUS LIKE 'wsrep_cluster_state_uuid'"
 	node := f.prepareBackups(t)
@@ -265,7 +333,10 @@ func testRestoredCluster(t *testing.T, f *fixture) {
 	f.runSQL(t, node, "TRUNCATE TABLE shop.orders")
 	after := orders.rowsAfter(t, orders.lastSent())
 	transaction := f.findTransaction(t, node, "truncate table shop.orders")
-	f.runBackupGuide(t, node, "holdfast-backup restore cluster --before", guideTransaction, transaction+" --yes")
+	restore := strings.Replace(findCommands(t, backupGuide, "restore cluster --before"), guideTransaction, transaction+" --yes", 1)
+	f.killRestore(t, node, restore, "prepared")
+	f.checkError(t, node, "another restore is not finished", "sh", "-c", restore)
+	f.runBackupCommand(t, node, "restore", "cluster", "--yes")
 	orders.stop() // before the server of its node joins the restored cluster
 	f.replaceOtherData(t, node)
 	f.checkOrders(t, "after the restore", before, after)
@@ -286,12 +357,16 @@ func testRestoredCluster(t *testing.T, f *fixture) {
 
 // testLostCluster replaces the lab by a new cluster, keeps only the store, and restores the data
 // from there. The store must have each row that was acknowledged before the last archive of the binary
-// logs began.
+// logs began. Then it restores the state before a time.
 func testLostCluster(t *testing.T, f *fixture) {
 	node := f.prepareBackups(t)
 	orders := f.startOrders(t, otherNode(node))
 	defer orders.stop()
 	f.backUpDuringWrites(t, node, orders)
+	before := orders.rowsAfter(t, 0)
+	point := time.Now().Truncate(time.Second).Add(time.Second) // binary logs have whole seconds
+	time.Sleep(time.Until(point))
+	after := orders.rowsAfter(t, orders.lastSent())
 	acknowledged := orders.rowsAfter(t, 0)
 	f.runBackupCommand(t, node, "logs")
 	orders.stop()
@@ -310,4 +385,8 @@ func testLostCluster(t *testing.T, f *fixture) {
 	f.runBackupGuide(t, "db1", "holdfast-backup restore cluster --backup", "20261220T010000Z-db2", proven[len(proven)-1])
 	f.replaceOtherData(t, "db1")
 	f.checkOrders(t, "in the new cluster", acknowledged, nil)
+	localTime := strings.TrimSpace(f.run(t, "db1", "date", fmt.Sprint("--date=@", point.Unix()), "+%F %T"))
+	f.runBackupCommand(t, "db1", "restore", "cluster", "--backup", proven[len(proven)-1], "--before", localTime, "--yes")
+	f.replaceOtherData(t, "db1")
+	f.checkOrders(t, "before "+localTime, before, after)
 }
