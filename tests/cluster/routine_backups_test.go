@@ -176,11 +176,11 @@ func testFailedBackups(t *testing.T, f *fixture) {
 	f.checkFailedBackup(t, node, run+" --settings /root/small.conf", "/srv/small/work/holdfast-backup.work."+node+" has")
 	f.checkFailedBackup(t, node, run+" --settings /root/unreachable.conf", "sftp:backup@127.0.0.1:/srv/store is not available")
 
-	// The disk fills up during the copy.
-	f.run(t, node, "mount", "-o", "remount,size=2G", "/srv/small")
+	// Another program fills the disk during the copy, except for 4 MB.
+	f.run(t, node, "mount", "-o", "remount,size=1G", "/srv/small")
 	f.checkFailedBackup(t, node, run+` --settings /root/small.conf &
 		until pkill --signal STOP --exact mariadb-backup; do sleep 0.02; done
-		mount -o remount,size=$(($(df --output=used /srv/small | tail -n 1) + 4))k /srv/small; wait $!`, "/srv/small/work/holdfast-backup.work."+node+" has")
+		fallocate --length=$(($(df --output=avail /srv/small | tail -n 1) - 4096))K /srv/small/other; wait $!`, "/srv/small/work/holdfast-backup.work."+node+" has")
 
 	// The store has room for the lock of restic, but not for the data.
 	f.run(t, node, "sh", "-ec", `mount -o remount,size=$(($(df --output=used "$0" | tail -n 1) + 16))k "$0"`, backupStore)
