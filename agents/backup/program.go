@@ -26,7 +26,7 @@ type program struct {
 	stdout  io.Writer // nil: run returns the output
 	// onLine is called with each line of standard error.
 	onLine func(string)
-	// stop is the signal that ends the program in order; 0 means SIGTERM.
+	// stop is the signal that ends the program after an interruption; 0 means SIGTERM.
 	stop syscall.Signal
 }
 

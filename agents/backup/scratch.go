@@ -115,7 +115,9 @@ func startScratch(ctx context.Context, r runner, datadir string) (*scratchServer
 		return nil, err
 	}
 	socket := filepath.Join(datadir, "socket")
-	cmd := r.prepare(ctx, program{account: account, dir: datadir, command: []string{
+	// After an interruption, these data are not used. MariaDB 11.8 can hang if it gets SIGTERM while it
+	// starts, and would then keep the lock of this node.
+	cmd := r.prepare(ctx, program{account: account, dir: datadir, stop: syscall.SIGKILL, command: []string{
 		"mariadbd", "--defaults-file=" + filepath.Join(datadir, scratchOptions), "--datadir=" + datadir,
 		// A relative path, because the kernel limits the length of the path of a socket.
 		"--socket=socket", "--pid-file=" + filepath.Join(datadir, "pid"), "--skip-networking", "--skip-log-bin", "--skip-slave-start",

@@ -21,6 +21,7 @@ func backupCases() []routineCase {
 		{name: "backup-under-load", expected: "no write takes half a second longer during a backup", ownCluster: true, run: testBackupUnderLoad},
 		{name: "backup-dropped-table", expected: "a dropped table returns with all rows from before the chosen point, and no later ones", run: testDroppedTable},
 		{name: "backup-failures", expected: "a failed backup ends with one sentence, and no earlier backup is lost", run: testFailedBackups},
+		{name: "backup-all-killed", expected: "with binary logs, no write is lost if all servers are killed", run: testKilledWithBinaryLogs},
 		{name: "backup-retention", expected: "an old backup is deleted only when enough newer ones are proven", run: testRetention},
 		{name: "backup-node", expected: "the units back up a node without the floating IP; its restore can be killed, repeated and undone, and needs only IST", run: testRestoredNode},
 		{name: "backup-cluster", expected: "the whole cluster returns to the state before a transaction although the restore is killed, and undo brings the later data back", ownCluster: true, run: testRestoredCluster},
@@ -166,6 +167,7 @@ func (f *fixture) killBackups(t *testing.T, node, first string) {
 func testFailedBackups(t *testing.T, f *fixture) {
 	const run = "holdfast-backup run --here --now --full"
 	node := f.prepareBackups(t)
+	f.killBackupWithHungServer(t, node)
 	f.killBackups(t, node, f.provenBackups(t, node)[0])
 	proven := f.provenBackups(t, node)
 	f.changeNode(t, node, `mkdir -p /srv/small; mount -t tmpfs -o size=1M tmpfs /srv/small
