@@ -237,7 +237,7 @@ touch --date=yesterday "$option_file"
 write_option_file $'# a new comment\nwsrep_cluster_address  = gcomm://db1,db2\nwsrep_on = ON'
 grep -q db2 "$option_file" || echo 'the addresses are not written'
 ! options_changed || echo 'new addresses and comments need a restart'
-next_step=yes write_option_file 'evs.suspect_timeout=PT1S'
+write_option_file 'evs.suspect_timeout=PT1S' applied
 ! options_changed || echo 'the last step of encrypt needs a restart'
 write_option_file $'wsrep_cluster_address  = gcomm://db1,db2\nwsrep_on = OFF'
 options_changed || echo 'another option needs no restart'`

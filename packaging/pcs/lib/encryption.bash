@@ -124,9 +124,10 @@ issue_certificate() {
 }
 
 # authority prints the ID of the key that has signed the certificate of this node.
-authority() {
-  openssl x509 -in "$certificate" -noout -ext authorityKeyIdentifier 2>/dev/null | tail -n 1 | tr -cd 0-9A-F
-}
+authority() { key_id "$certificate" authorityKeyIdentifier 2>/dev/null; }
+
+# key_id FILE EXTENSION prints the ID in an extension of the first certificate in the file.
+key_id() { openssl x509 -in "$1" -noout -ext "$2" | tail -n 1 | tr -cd 0-9A-F; }
 
 # require_one_authority ends the script if the servers would reject each other. pcs copies the same
 # secret to all nodes, but in a cluster without pcs the nodes can have different secrets.
@@ -185,16 +186,17 @@ require_tls() {
 
 # restore_suspect_timeout sets the timeout in the option file and in the running server.
 restore_suspect_timeout() {
-  write_step yes
+  write_step yes applied
   set_suspect_timeout "${setting[SUSPECT_TIMEOUT]}"
 }
 
 # The step for which write_step writes the option file; else empty.
 next_step=''
 
+# write_step STEP [applied]: see install_option_file.
 write_step() {
   next_step=$1
-  install_option_file "$node"
+  install_option_file "$node" "${2:-}"
   next_step=''
 }
 

@@ -87,6 +87,8 @@ disable_mariadb_unit() {
   fi
 }
 
+# install_option_file NODE [applied]: with applied, the caller sets the new options in the running
+# server, which then needs no restart.
 install_option_file() {
   local text
   text=$(option_file_for "$1") ||
@@ -100,21 +102,20 @@ install_option_file() {
   if [ -e "$option_file" ]; then
     change "old $option_file copied to $option_file.old" cp --preserve "$option_file" "$option_file.old"
   fi
-  write_option_file "$text" ||
+  write_option_file "$text" "${2:-}" ||
     die 'could not write %s, and did not change it; solve the problem, and repeat this command' "$option_file"
   changes=$((changes + 1))
   say "$option_file written; a running server reads the file at its next start"
 }
 
-# write_option_file TEXT: replaces the file atomically. If only comments and the addresses of the
-# nodes have changed, the file keeps its time, so that `restart` does not restart the server. The
-# agent passes the addresses to the server at each start. The file also keeps its time in the last
-# step of `encrypt`, which sets the new options in the running server.
+# write_option_file TEXT [applied]: replaces the file atomically. With applied, or if only comments and
+# the addresses of the nodes have changed, the file keeps its time, so that `restart` does not restart
+# the server. The agent passes the addresses to the server at each start.
 write_option_file() {
   local new=$option_file.new
   # set -e has no effect in a function whose status the caller checks.
   install -m 0644 /dev/stdin "$new" <<<"$1" && sync "$new" || return 1
-  if [[ -e $option_file && (${next_step:-} = yes || $(restart_options "$option_file") = "$(restart_options "$new")") ]]; then
+  if [[ -e $option_file && (${2:-} = applied || $(restart_options "$option_file") = "$(restart_options "$new")") ]]; then
     touch --reference="$option_file" "$new"
   fi
   mv "$new" "$option_file"

@@ -87,7 +87,7 @@ is_not_starting() {
 }
 
 # new_authority prints the ID of the key of the new authority, which is the first one in its file.
-new_authority() { openssl x509 -in "$authorities" -noout -ext subjectKeyIdentifier | tail -n 1 | tr -cd 0-9A-F; }
+new_authority() { key_id "$authorities" subjectKeyIdentifier; }
 
 # finish_rekey_step STEP PATTERN: publishes the step of this node, and waits until the steps of all nodes
 # match the pattern.
@@ -115,7 +115,7 @@ all_have_authority() {
 has_old_authorities() {
   local started
   [ "$dry_run" = no ] || return 0
-  started=$(systemctl show --property=ExecMainStartTimestamp --value mariadb.service) || die 'could not read when mariadb.service was started'
+  started=$(server_start_time) || die 'could not read when mariadb.service was started'
   [ -n "$started" ] && [ -n "$(find "$certificate" -newermt "$started")" ]
 }
 
