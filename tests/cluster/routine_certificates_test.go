@@ -138,9 +138,10 @@ func (f *fixture) checkJoinNeedsCertificate(t *testing.T, node string) {
 	t.Helper()
 	f.changeNode(t, node, `head -c 256 /dev/urandom > /var/tmp/foreign
 		SECRET=/var/tmp/foreign CERTIFICATE=/var/tmp/foreign.pem /usr/lib/holdfast/galera-certificate`, "rm -f /var/tmp/foreign*")
-	f.checkJoin(t, node, nodeCertificate, true)
-	f.checkJoin(t, node, "", false)
-	f.checkJoin(t, node, "/var/tmp/foreign.pem", false)
+	for _, certificate := range []string{nodeCertificate, "", "/var/tmp/foreign.pem"} {
+		f.checkJoin(t, node, startOtherServer, certificate, certificate == nodeCertificate)
+		f.checkJoin(t, node, startOtherArbitrator, certificate, certificate == nodeCertificate)
+	}
 }
 
 // startOtherServer is a shell script that starts a second server with the provider options $1, and prints
@@ -153,19 +154,24 @@ timeout --kill-after=5 60 mariadbd --no-defaults --user=mysql --datadir="$dir" -
 	--wsrep-provider-options="gmcast.listen_addr=tcp://0.0.0.0:4599; gcache.size=1M; pc.wait_prim_timeout=PT10S$1" 2>&1
 rm -rf "$dir"`
 
-// checkJoin starts a second server on a node, with a certificate, or without one if this is "". The
-// server trusts the authority of the cluster, so that only the cluster can refuse the connection.
-func (f *fixture) checkJoin(t *testing.T, node, certificate string, mayJoin bool) {
+// startOtherArbitrator is like startOtherServer, for garbd, which runs until it gets a signal.
+const startOtherArbitrator = `timeout --signal=INT --kill-after=5 20 garbd --name=foreign --group=holdfast \
+	--address=gcomm://192.168.205.71,192.168.205.72 \
+	--options="gmcast.listen_addr=tcp://0.0.0.0:4599; pc.recovery=no; pc.wait_prim_timeout=PT10S$1" 2>&1 || true`
+
+// checkJoin starts a further member on a node, with a certificate, or without one if this is "". The
+// member trusts the authority of the cluster, so that only the cluster can refuse the connection.
+func (f *fixture) checkJoin(t *testing.T, node, script, certificate string, mayJoin bool) {
 	t.Helper()
 	options := ""
 	if certificate != "" {
 		options = fmt.Sprintf("; socket.ssl_ca=%s; socket.ssl_cert=%s; socket.ssl_key=%[2]s", nodeCertificate, certificate)
 	}
-	log := f.run(t, node, "sh", "-c", startOtherServer, "sh", options)
+	log := f.run(t, node, "sh", "-c", script, "sh", options)
 	hasJoined := strings.Contains(log, "New COMPONENT: primary = yes")
 	isRefused := strings.Contains(log, "failed to reach primary view")
 	if hasJoined != mayJoin || isRefused == mayJoin {
-		t.Errorf("with the certificate %q, the server joined: %v, want %v\n%s", certificate, hasJoined, mayJoin, log)
+		t.Errorf("with the certificate %q, the member joined: %v, want %v\n%s", certificate, hasJoined, mayJoin, log)
 	}
 }
 
@@ -240,7 +246,7 @@ func testSwitchToEncryption(t *testing.T, f *fixture) {
 	if f.needsRestart(t) {
 		t.Error("after the switch to encryption, check asks for another restart")
 	}
-	f.checkJoin(t, "db3", "", false)
+	f.checkJoin(t, "db3", startOtherServer, "", false)
 	f.undoAllChanges(t)
 	f.checkNoFailedActions(t)
 }
@@ -295,7 +301,7 @@ func testReplacedSecrets(t *testing.T, f *fixture) {
 	const stolen, newSecret = "/var/tmp/stolen.pem", "/etc/pacemaker/authkey.new"
 	guide := certificatesGuide(t)
 	f.changeNode(t, "db3", "cp --preserve "+nodeCertificate+" "+stolen, "rm -f "+stolen)
-	f.checkJoin(t, "db3", stolen, true)
+	f.checkJoin(t, "db3", startOtherServer, stolen, true)
 	f.waitSynced(t)
 	f.measurePlannedMove(t)
 	servers, begin := f.serverStartIDs(t), time.Now()
@@ -319,7 +325,7 @@ func testReplacedSecrets(t *testing.T, f *fixture) {
 	if found := f.runCheck(t.Context(), "db1"); strings.Contains(found, unfinished) {
 		t.Errorf("check after rekey:\n%s", found)
 	}
-	f.checkJoin(t, "db3", stolen, false)
+	f.checkJoin(t, "db3", startOtherServer, stolen, false)
 }
 
 // replaceCorosyncSecret runs the command of the guide. Afterwards, all nodes must have the same new secret.

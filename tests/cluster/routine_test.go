@@ -199,10 +199,10 @@ func (f *fixture) runCase(t *testing.T, c routineCase) {
 		// The context of the test may have ended.
 		ctx := context.WithoutCancel(t.Context())
 		f.saveLogs(t, c.name)
-		// If the cluster is healthy already, chaos ends before the repair, which interrupts the
-		// service.
+		// If the cluster is healthy, chaos ends before the repair, also after a failure. The repair
+		// interrupts the service, and can delete binary logs that the killed servers need.
 		s, err := f.readStatus(ctx, "db1")
-		isHealthy := !t.Failed() && err == nil && s.healthy()
+		isHealthy := err == nil && s.healthy()
 		if isHealthy {
 			client.stopAndVerify(t, true)
 		}
