@@ -21,8 +21,8 @@ func (t *Tracker) removeOld(found []*group, at time.Time) {
 	for again := true; again; {
 		again = false
 		for _, i := range found {
-			if (goesOn(i) || !i.isOverBefore(before)) && i.record.Begin.At.Before(before) {
-				before, again = i.record.Begin.At, true
+			if first := i.record.firstInput(); first.Before(before) && (goesOn(i) || !i.isOverBefore(before)) {
+				before, again = first, true
 			}
 		}
 	}
@@ -32,6 +32,18 @@ func (t *Tracker) removeOld(found []*group, at time.Time) {
 			delete(t.written, id)
 		}
 	}
+}
+
+// firstInput returns the time of the oldest event from which the record was calculated. Views do not
+// count, because the state of the cluster keeps them.
+func (r *Record) firstInput() time.Time {
+	first := earliest(r.Begin, r.Occurrence)
+	for _, f := range r.Facts {
+		if f.Subject != SubjectView {
+			first = earliest(first, f.point())
+		}
+	}
+	return first.At
 }
 
 // applyBefore applies all events before a time to the state and removes them. Gaps are kept longer,

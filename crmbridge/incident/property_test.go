@@ -116,6 +116,25 @@ func TestRepeatedEvents(t *testing.T) {
 	}
 }
 
+// TestOldEvents: the removal of old events changes no record, at whatever time the tracker removes them.
+func TestOldEvents(t *testing.T) {
+	for _, s := range allScenarios(t) {
+		t.Run(s.title, func(t *testing.T) {
+			t.Parallel()
+			tracker := NewTracker("test")
+			records := tracker.Replay(s.events)
+			end, idle := tracker.seen, maxReaction+settleTime
+			records = append(records, tracker.advanceUntil(end.Add(idle))...)
+			for ; idle < 2*keepTime; idle += 3 * time.Second {
+				if later := tracker.Advance(end.Add(idle)); len(later) > 0 {
+					diff := cmp.Diff(newest(records), newest(append(records, later...)))
+					t.Fatalf("%v after the last event (-before +after):\n%s", idle, diff)
+				}
+			}
+		})
+	}
+}
+
 // TestMissingEvents: if a source was disconnected during an incident, the record has a gap.
 func TestMissingEvents(t *testing.T) {
 	for _, s := range allScenarios(t) {
