@@ -15,8 +15,12 @@ type failure struct {
 }
 
 // addFailure stores an event if it is a failure: a server ended or hangs, a floating IP was removed,
-// or a client got a bad answer.
+// or a client got a bad answer. A floating IP that was added by hand counts as a failure that ends at
+// once, so that it gets a record: no other node knows of it.
 func (g *grouper) addFailure(e Event) {
+	if g.state.isAddedByHand(e) {
+		g.failures[e] = failure{resource: g.state.resourceOf(e), state: g.state.clone(), end: e}
+	}
 	ends := e.Kind == UnitDied || e.Kind == ServerHangs || e.Kind == AddressRemoved || e.stopsServing()
 	if resource := g.state.resourceOf(e); e.Kind == ProbeBad || ends && resource != "" {
 		g.failures[e] = failure{resource: resource, facts: g.state.factsOf(e), state: g.state.clone()}

@@ -134,6 +134,10 @@ func (g *group) causeOutsideCIB(e Event) eventCause {
 		default:
 			r.kind = AddressLost
 		}
+	case AddressAdded:
+		if e == g.root {
+			r.kind = Maintenance
+		}
 	case ServerHangs:
 		r.kind = DatabaseHung
 	case QuorumLost:

@@ -252,6 +252,12 @@ func (c *cluster) isManaged(i instance) bool {
 	return !c.isUnmanaged(i.resource) && !c.maintenance[""] && (!c.maintenance[i.node] || !c.isOnline(i.node))
 }
 
+// isAddedByHand reports whether the event is a new floating IP that Pacemaker neither manages nor starts.
+func (c *cluster) isAddedByHand(e Event) bool {
+	i := instance{c.resourceOf(e), e.Node}
+	return e.Kind == AddressAdded && i.resource != "" && !c.isManaged(i) && !c.pending[i]
+}
+
 // isUnmanaged reports whether an administrator unmanaged a resource, or its clone or group, or set
 // it into maintenance.
 func (c *cluster) isUnmanaged(resource string) bool {

@@ -24,6 +24,7 @@ func Merge(records []Record) []Record {
 	}
 	merged = mergeOwnReturns(merged)
 	slices.SortStableFunc(merged, func(a, b Record) int { return a.Begin.At.Compare(b.Begin.At) })
+	addManualMoves(merged)
 	for i := range merged {
 		merged[i].Interruptions = slices.Clone(merged[i].Interruptions)
 		if r := &merged[i]; r.isDisconnected(merged) {

@@ -206,7 +206,7 @@ const (
 	ClusterDecision  CauseKind = "cluster-decision"  // Pacemaker acted for an unknown reason
 	ResourceMoved    CauseKind = "moved"             // an administrator set a location constraint
 	NodeStandby      CauseKind = "standby"           // a node was put into standby
-	Maintenance      CauseKind = "maintenance"       // maintenance started, also of one resource, or a resource was stopped during it
+	Maintenance      CauseKind = "maintenance"       // maintenance started, also of one resource, or a resource was stopped or moved during it
 	Stopped          CauseKind = "stop"              // a resource was disabled
 	NodeStopped      CauseKind = "node-stop"         // the cluster was stopped on a node
 	Started          CauseKind = "start"             // a resource was enabled

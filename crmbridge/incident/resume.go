@@ -6,7 +6,7 @@ import "slices"
 // Observe returns the record again when the service is up. Resume ignores all other records, and
 // also incidents that the CIB reported, because a later incident shows the end of these.
 func (t *Tracker) Resume(r Record) {
-	if r.Schema == Schema && r.CIB[0] == "" && r.isInterrupted() {
+	if r.Schema == Schema && !r.isReportedByCIB() && r.isInterrupted() {
 		t.resumed = r
 	}
 }

@@ -225,7 +225,7 @@ func TestLateEventsAreRemoved(t *testing.T) {
 	tracker := NewTracker("db2")
 	events := eventsOf(t,
 		"0.000 failed vip monitor db1", "0.060 begun vip stop db1", "0.100 ended vip stop db1", "0.110 begun vip start db3", "0.120 address+ db3",
-		"0.150 ended vip start db3", "0.300 view db2 primary 2", "2.500 lost db1",
+		"0.150 ended vip start db3", "0.300 view db2 Primary 2", "2.500 lost db1",
 	)
 	records := newest(tracker.Replay(events))
 	end := events[len(events)-1].Seen.Wall

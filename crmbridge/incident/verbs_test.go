@@ -261,6 +261,9 @@ func setAddress(e *Event, kind Kind, words []string) {
 // parseView parses STATUS [MEMBERS].
 func parseView(words []string) View {
 	v := View{Status: words[0]}
+	if v.Status != "Primary" && v.Status != "non-Primary" {
+		panic("a view is Primary or non-Primary, not " + v.Status)
+	}
 	if len(words) > 1 {
 		v.Members, _ = strconv.Atoi(words[1])
 	}
