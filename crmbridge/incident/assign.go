@@ -44,6 +44,13 @@ func (g *grouper) endFailures(e Event) {
 // assign creates one and returns it in unreported. That incident lasts until the failure has ended.
 // Further failures in that time belong to it, too (see includes).
 func (g *grouper) assign(others []Event) (unreported []*group) {
+	for _, one := range g.groups {
+		for i, c := range one.causesInCIB {
+			if c.kind == NodeLost {
+				one.causesInCIB[i].silence = tokenSilence(others, c.event)
+			}
+		}
+	}
 	for i, e := range others {
 		f, isFailure := g.failures[e]
 		if !isFailure {
@@ -66,6 +73,18 @@ func (g *grouper) assign(others []Event) (unreported []*group) {
 		}
 	}
 	return unreported
+}
+
+// tokenSilence returns how long before the loss of a node Corosync's token had stopped; 0 if no event
+// reports this. With long timeouts, the first signs of the loss are many seconds old.
+func tokenSilence(events []Event, loss Event) time.Duration {
+	for _, e := range slices.Backward(events) {
+		since := loss.At.Wall.Sub(e.At.Wall) + e.Silence
+		if e.Kind == TokenLost && !e.At.Wall.After(loss.At.Wall) && since < lossFactor*e.Silence {
+			return since
+		}
+	}
+	return 0
 }
 
 // findReconnection returns the first of the later events in which Corosync regains the link, the node
@@ -251,7 +270,7 @@ func (c eventCause) isAbout(node, resource string) bool {
 // is a failure or a loss in Corosync that has ended, end is the event that ended it, otherwise the
 // zero Event: a cause that the CIB reported more than clockSlack after end is another failure.
 func (c eventCause) hasSign(e, end Event) bool {
-	limit, late := clockSlack, c.event.At.Wall.Sub(e.At.Wall)
+	limit, late := max(clockSlack, c.silence), c.event.At.Wall.Sub(e.At.Wall)
 	switch e.Kind {
 	case TransitionBegun: // each DC numbers its transitions from 0, so the number alone is not enough
 		isSame := c.event.Op.Key != "" && c.event.Op.Transition == e.Transition.Number

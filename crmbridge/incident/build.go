@@ -106,7 +106,7 @@ func (s *serviceHistory) occurrence(c Cause) Point {
 			}
 		}
 	}
-	token, found := s.reported.tokenStop(c.Node, first.At.Add(-maxLossDelay), first.At)
+	token, found := s.reported.tokenStop(c.Node, time.Time{}, first.At)
 	if c.Kind == NodeLost && found && token.At.Before(first.At) {
 		return token.point()
 	}
@@ -187,6 +187,10 @@ func (g *group) affected() (nodes, resources []string, versions [2]string) {
 		case NodeChanged, FencingRequested, FencingEnded, StandbySet, StandbyCleared, UnitDied,
 			AddressRemoved, ShutdownRequested:
 			nodes, resources = append(nodes, e.Node), append(resources, g.after.resourceOf(e))
+		case AddressAdded:
+			if e == g.root {
+				nodes, resources = append(nodes, e.Node), append(resources, g.after.resourceOf(e))
+			}
 		case ConstraintSet, ConstraintCleared, SettingChanged:
 			resources = append(resources, cmp.Or(e.Constraint.Resource, e.Change.Resource))
 		default:

@@ -14,6 +14,7 @@ type eventCause struct {
 	event    Event
 	kind     CauseKind
 	resource string
+	silence  time.Duration // of a lost node: since when Corosync's token had stopped; 0 if unknown
 }
 
 // causeOf returns the cause that an event of the CIB reports. c is the state before the event.
@@ -244,7 +245,7 @@ func (g *group) eventCauses() []eventCause {
 	}
 	causes = slices.DeleteFunc(causes, func(r eventCause) bool { return r.kind == "" || r.kind == ClusterDecision })
 	if len(causes) == 0 {
-		r := eventCause{g.root, ClusterDecision, g.root.Op.Resource}
+		r := eventCause{event: g.root, kind: ClusterDecision, resource: g.root.Op.Resource}
 		if g.root.Source != FromCIB {
 			r.kind = ServiceUnseen
 		}

@@ -26,21 +26,22 @@ const (
 // Fact states whether a subject is true on a node from At on. A fact without At was true before the
 // incident.
 type Fact struct {
-	At       time.Time `json:"at,omitzero"`
-	Subject  Subject   `json:"subject"`
-	Node     string    `json:"node,omitempty"`
-	Yes      bool      `json:"yes,omitempty"`
-	Members  int       `json:"members,omitempty"`   // of a view
-	Abrupt   bool      `json:"abrupt,omitempty"`    // the server or node did not leave in order
-	Late     bool      `json:"late,omitempty"`      // detected at At, but may have happened earlier
-	Pending  bool      `json:"pending,omitempty"`   // an operation started at At, and makes the change later
-	HandOver bool      `json:"hand_over,omitempty"` // see Address.HandOver
-	Earlier  bool      `json:"earlier,omitempty"`   // of an earlier incident that was not over
-	Assumed  bool      `json:"assumed,omitempty"`   // no source reported it, but Pacemaker had nothing left to do
-	Basis    Basis     `json:"basis,omitempty"`
-	Source   Source    `json:"source,omitempty"`
-	Observer string    `json:"observer,omitempty"`
-	How      string    `json:"how,omitempty"`
+	At       time.Time     `json:"at,omitzero"`
+	Subject  Subject       `json:"subject"`
+	Node     string        `json:"node,omitempty"`
+	Yes      bool          `json:"yes,omitempty"`
+	Members  int           `json:"members,omitempty"`   // of a view
+	Silence  time.Duration `json:"silence,omitempty"`   // after which Corosync reported that its token had stopped
+	Abrupt   bool          `json:"abrupt,omitempty"`    // the server or node did not leave in order
+	Late     bool          `json:"late,omitempty"`      // detected at At, but may have happened earlier
+	Pending  bool          `json:"pending,omitempty"`   // an operation started at At, and makes the change later
+	HandOver bool          `json:"hand_over,omitempty"` // see Address.HandOver
+	Earlier  bool          `json:"earlier,omitempty"`   // of an earlier incident that was not over
+	Assumed  bool          `json:"assumed,omitempty"`   // no source reported it, but Pacemaker had nothing left to do
+	Basis    Basis         `json:"basis,omitempty"`
+	Source   Source        `json:"source,omitempty"`
+	Observer string        `json:"observer,omitempty"`
+	How      string        `json:"how,omitempty"`
 }
 
 // point returns the time of a fact, and how that time is known.

@@ -182,7 +182,7 @@ func (c *cluster) completeFromSource(f *Fact, e Event) {
 		f.Subject, f.Basis = SubjectToken, Estimated
 	case TokenLost:
 		f.Subject, f.Node, f.At, f.Basis = SubjectToken, "", f.At.Add(-e.Silence), Estimated
-		f.How = "Corosync's token stopped circulating"
+		f.Silence, f.How = e.Silence, "Corosync's token stopped circulating"
 	case PeerSuspected:
 		f.Subject, f.At, f.Basis = SubjectPeers, f.At.Add(-e.Silence), Estimated
 		f.How = fmt.Sprintf("the server on %s received no more messages from a Galera peer", e.Node)

@@ -5,27 +5,32 @@ import (
 	"slices"
 )
 
-// addManualMoves tells the records that the CIB did not report how the floating IP has moved without
-// Pacemaker. Only the kernels of the old and the new node report such a move, in records of their own.
-// records must be sorted by time.
+// addManualMoves tells records how the floating IP has moved without Pacemaker. Only the kernels of the old
+// and the new node report such a move, in records of their own. It matters from the first record that the
+// CIB did not report, until the CIB shows where the floating IP is. records must be sorted by time.
 func addManualMoves(records []Record) {
-	var unreported []*Record
+	var outdated []*Record // Pacemaker's state may be outdated in these
 	for i := range records {
-		switch r := &records[i]; {
-		case r.Schema != Schema:
-		case !r.isReportedByCIB():
-			unreported = append(unreported, r)
-		case len(r.addressChanges()) > 0: // Pacemaker's state is correct again
-			shareAddressChanges(unreported)
-			unreported = nil
+		r := &records[i]
+		if r.Schema != Schema || r.isReportedByCIB() && len(outdated) == 0 {
+			continue
+		}
+		outdated = append(outdated, r)
+		if r.isReportedByCIB() && r.showsAddress() {
+			shareAddressChanges(outdated)
+			outdated = nil
 		}
 	}
-	shareAddressChanges(unreported)
+	shareAddressChanges(outdated)
 }
 
 // shareAddressChanges adds to each record the changes of the floating IP that the others have: the last
-// one of each node before the incident, and all during it. It then derives the interruptions again.
+// one of each node before the incident, and all during it. It does nothing if only Pacemaker has added the
+// floating IP.
 func shareAddressChanges(records []*Record) {
+	if !slices.ContainsFunc(records, (*Record).hasManualAddress) {
+		return
+	}
 	var changes []Fact
 	for _, r := range records {
 		changes = append(changes, r.addressChanges()...)
@@ -44,7 +49,8 @@ func shareAddressChanges(records []*Record) {
 	}
 }
 
-// addEarlierFacts adds those facts of other incidents that the record does not have.
+// addEarlierFacts adds those facts of other incidents that the record does not have, and derives its
+// interruptions again.
 func (r *Record) addEarlierFacts(facts []Fact) {
 	facts = slices.DeleteFunc(facts, func(f Fact) bool { return slices.Contains(r.Facts, f) })
 	for i := range facts {
@@ -61,6 +67,17 @@ func (r Record) addressChanges() []Fact {
 	return slices.DeleteFunc(slices.Clone(r.Facts), func(f Fact) bool {
 		return f.Subject != SubjectAddress || f.At.IsZero() || f.Earlier
 	})
+}
+
+// showsAddress reports whether an event of the incident shows on which node the floating IP is.
+func (r Record) showsAddress() bool {
+	return slices.ContainsFunc(r.addressChanges(), func(f Fact) bool { return f.Yes && !f.isReturn() })
+}
+
+// hasManualAddress reports whether the floating IP was added without Pacemaker.
+func (r *Record) hasManualAddress() bool {
+	isAdded := func(f Fact) bool { return f.Yes && f.Source == FromKernel }
+	return !r.isReportedByCIB() && slices.ContainsFunc(r.addressChanges(), isAdded)
 }
 
 // isReportedByCIB reports whether the incident has events of the CIB.

@@ -13,8 +13,12 @@ type factLog struct {
 
 const (
 	// maxLossDelay is the longest time from the loss of a node in Corosync until Pacemaker reports
-	// it.
+	// it, with short timeouts.
 	maxLossDelay = 5 * time.Second
+	// lossFactor gives this time for long timeouts, as a multiple of the silence after which Corosync
+	// reports that its token has stopped. That is 0.75 of token; a node is lost after token and
+	// consensus, by default 2.2 of token (corosync.conf(5)).
+	lossFactor = 4
 	// maxEstimateError is the largest difference between two estimates of the same silence.
 	maxEstimateError = 150 * time.Millisecond
 	// maxExitDelay is the longest time from the death of a process until systemd reports its end.
@@ -217,7 +221,7 @@ func (r factLog) lastMembership(node string, until time.Time) (last time.Time) {
 // server or floating IP on this node; the loss was later.
 func (r factLog) correctLoss(f, previous Fact) Fact {
 	reportedAt := f.At
-	if token, found := r.tokenStop(f.Node, laterTime(previous.At, reportedAt.Add(-maxLossDelay)), reportedAt); found {
+	if token, found := r.tokenStop(f.Node, previous.At, reportedAt); found {
 		f.At, f.Basis, f.How = token.At, token.Basis, token.How
 	}
 	var excludedAt time.Time
@@ -241,13 +245,13 @@ func (r factLog) correctLoss(f, previous Fact) Fact {
 }
 
 // tokenStop returns when Corosync's token stopped because a node was lost, or else when the node left
-// the membership. It only uses facts after one time and not after another, and returns false if there is
-// none. If the token stopped again after another node had left, the earlier stop was because of that node.
+// the membership. It only uses facts after one time and shortly before another, and returns
+// false if there is none. If the token stopped again after another node had left, the earlier stop was because of that node.
 func (r factLog) tokenStop(node string, after, until time.Time) (stop Fact, found bool) {
 	var hasOtherLeft bool
 	for _, t := range r.bySubject[SubjectToken] {
 		switch {
-		case !t.At.After(after) || t.At.After(until):
+		case !t.At.After(after) || t.At.After(until) || until.Sub(t.At) >= max(maxLossDelay, lossFactor*t.Silence):
 		case t.Node == node && found:
 			return stop, true
 		case t.Node == node:
