@@ -214,6 +214,7 @@ func (f *fixture) runCase(t *testing.T, c routineCase) {
 			client.stopAndVerify(t, repairErr == nil)
 		}
 		if t.Failed() {
+			f.saveLogs(t, c.name+"-after-repair") // a node that was off has no logs in the first copy
 			if err := f.replaceLab(ctx, t); err != nil {
 				t.Errorf("create a new cluster for the next case: %v", err)
 			}
