@@ -178,6 +178,12 @@ func removeEvents(events []Event, random *rand.Rand) ([]Event, Event) {
 		if i < changes[from] || i > changes[to] || e.Source != gap.Source {
 			kept = append(kept, e)
 		}
+		// A source also reports the start of a gap. Only for a long gap, its end alone is too late.
+		if i == changes[from] && gap.Until.Sub(gap.At.Wall) > keepTime {
+			start := gap
+			start.Seen, start.Until = first.Seen, time.Time{}
+			kept = append(kept, start)
+		}
 		if i == changes[to] {
 			kept = append(kept, gap)
 		}

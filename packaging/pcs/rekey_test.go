@@ -18,7 +18,7 @@ import (
 // gets a line with "rejects". If $3 is 1, the script is killed before a command that changes something,
 // but only once for each command. $4 are commands that run first.
 var rekeyingNode = strings.Split(rollingNode, `rolling_change "${4`)[0] + `
-. lib/encryption.bash; . lib/rekey.bash
+. lib/restart.bash; . lib/encryption.bash; . lib/rekey.bash
 dir=$cluster/$node
 secret=$dir/secret new_secret=$dir/secret.new certificate=$dir/certificate.pem authorities=$dir/certificate.ca issuer=issue
 step() {
