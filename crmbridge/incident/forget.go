@@ -55,9 +55,9 @@ func (t *Tracker) applyBefore(before time.Time) {
 		if e.Kind == Gap {
 			limit = before.Add(-maxReaction)
 		}
-		if t.endOf(e).Before(limit) {
+		if laterTime(e.At.Wall, e.Until).Before(limit) {
 			past = append(past, e)
-			defer delete(t.events, key) // at the end, because endOf needs all gaps
+			delete(t.events, key)
 		}
 	}
 	sortEvents(past)
@@ -71,24 +71,15 @@ func (t *Tracker) applyBefore(before time.Time) {
 	}
 }
 
-// endOf returns the time of an event. For a gap it returns the end, which a later event can report.
-// If the gap has not ended, the result is the newest time of all events.
-func (t *Tracker) endOf(e Event) time.Time {
-	if e.Kind != Gap {
-		return e.At.Wall
-	}
-	until := e.Until
-	for _, o := range t.events {
-		isSame := o.Kind == Gap && o.Source == e.Source
-		ends := isSame && e.Until.IsZero() && o.Until.After(e.At.Wall)
-		if ends && (until.IsZero() || o.Until.Before(until)) {
-			until = o.Until
+// openGaps returns the start of the gap of each source that is disconnected.
+func (c *cluster) openGaps() []Event {
+	var open []Event
+	for _, source := range slices.Sorted(maps.Keys(c.gaps)) {
+		if gap := c.gaps[source]; gap.Until.IsZero() {
+			open = append(open, gap)
 		}
 	}
-	if until.IsZero() {
-		return t.newest
-	}
-	return until
+	return open
 }
 
 // dropAll removes all events up to a time, also those of open incidents, to limit the memory.

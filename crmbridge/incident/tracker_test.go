@@ -34,6 +34,23 @@ func TestOldGap(t *testing.T) {
 	}
 }
 
+// TestOpenGap: a record has the gap of a source that is still disconnected, however long ago it began.
+func TestOpenGap(t *testing.T) {
+	events := eventsOf(t,
+		"0.000 disconnected fencer",
+		"3600.000 failed vip monitor db1", "3600.060 begun vip stop db1", "3600.100 ended vip stop db1",
+		"3600.110 begun vip start db3", "3600.120 address+ db3", "3600.150 ended vip start db3",
+	)
+	records := newest(track(events))
+	if len(records) != 1 {
+		t.Fatalf("%d records, want 1", len(records))
+	}
+	gaps := records[0].Gaps
+	if len(gaps) != 1 || gaps[0].Source != FromFencer || !gaps[0].From.Equal(noon()) || !gaps[0].Until.IsZero() {
+		t.Errorf("the gaps are %+v, want one of the fencer from %v, without an end", gaps, noon())
+	}
+}
+
 // TestRecordWhileServerIsUnfit: the first record of an incident is written when the service is up
 // again, although the server is still not healthy.
 func TestRecordWhileServerIsUnfit(t *testing.T) {
