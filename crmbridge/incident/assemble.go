@@ -25,8 +25,7 @@ func assemble(before *cluster, events []Event, now time.Time) []*group {
 		}
 		return found
 	}
-	gaps, clocks := append(before.openGaps(), only(Gap)...), only(ClockChanged)
-	sortEvents(gaps) // the order in a record must not depend on which events were removed
+	gaps, clocks := only(Gap), only(ClockChanged)
 	incidents := append(selectIncidents(groups), unreported...)
 	slices.SortStableFunc(incidents, func(a, b *group) int { return a.root.At.Wall.Compare(b.root.At.Wall) })
 	for _, g := range incidents {

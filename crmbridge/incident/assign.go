@@ -216,6 +216,8 @@ func (g *grouper) incidentOf(e Event, f failure) *group {
 	switch {
 	case next != nil && untilFailure < sinceLast:
 		return next
+	case next != nil && e.Kind == TokenLost && sinceLast > 0: // long timeouts delay the loss
+		return next
 	case before.open || sinceLast <= clockSlack:
 		return before
 	case next == nil && (e.Kind == PeerConnected || e.Kind == ViewChanged) && sinceLast <= arbitratorJoinTime:

@@ -39,7 +39,6 @@ type cluster struct {
 	lastKnownAddress Event  // the newest ServiceKnown: where the floating IP was before this node booted
 	clock            map[string]Clock
 	views            map[string]Event // the newest Galera view of each server
-	gaps             map[Source]Event // the newest report of a gap in each source
 }
 
 // newCluster returns a state in which nothing is known.
@@ -49,7 +48,6 @@ func newCluster() *cluster {
 		failed: map[instance]string{}, nodes: map[string]NodeState{}, leaving: map[string]bool{},
 		standby: map[string]bool{}, maintenance: map[string]bool{}, settings: map[Change]string{},
 		unfit: map[instance]bool{}, clock: map[string]Clock{}, views: map[string]Event{},
-		gaps: map[Source]Event{},
 	}
 }
 
@@ -60,7 +58,6 @@ func (c *cluster) clone() *cluster {
 	n.failed, n.nodes, n.leaving = maps.Clone(c.failed), maps.Clone(c.nodes), maps.Clone(c.leaving)
 	n.standby, n.maintenance, n.settings = maps.Clone(c.standby), maps.Clone(c.maintenance), maps.Clone(c.settings)
 	n.unfit, n.clock, n.views = maps.Clone(c.unfit), maps.Clone(c.clock), maps.Clone(c.views)
-	n.gaps = maps.Clone(c.gaps)
 	return &n
 }
 
@@ -92,7 +89,7 @@ func (c *cluster) apply(e Event) {
 		c.dc = e.Node
 	case AnotherCluster:
 		n := newCluster()
-		n.ring, n.clock, n.views, n.gaps = c.ring, c.clock, c.views, c.gaps
+		n.ring, n.clock, n.views = c.ring, c.clock, c.views
 		*c = *n
 	case ServiceKnown:
 		c.lastKnownAddress = e
@@ -100,11 +97,6 @@ func (c *cluster) apply(e Event) {
 		c.clock[e.Observer] = e.Clock
 	case ViewChanged:
 		c.views[e.Node] = e
-	case Gap:
-		// The report of its end has the time of its start, so only the arrival shows the order.
-		if e.Seen.Since(c.gaps[e.Source].Seen) >= 0 {
-			c.gaps[e.Source] = e
-		}
 	default:
 	}
 	c.ring = cmp.Or(e.Ring, c.ring)

@@ -71,17 +71,6 @@ func (t *Tracker) applyBefore(before time.Time) {
 	}
 }
 
-// openGaps returns the start of the gap of each source that is disconnected.
-func (c *cluster) openGaps() []Event {
-	var open []Event
-	for _, source := range slices.Sorted(maps.Keys(c.gaps)) {
-		if gap := c.gaps[source]; gap.Until.IsZero() {
-			open = append(open, gap)
-		}
-	}
-	return open
-}
-
 // dropAll removes all events up to a time, also those of open incidents, to limit the memory.
 // Pending and failed operations are removed from the state. Later records contain a gap for this.
 func (t *Tracker) dropAll(at time.Time) {
@@ -101,11 +90,17 @@ func (t *Tracker) dropAll(at time.Time) {
 	t.events[gap.key()] = gap
 }
 
-// eventList returns all kept events, sorted by key.
+// eventList returns all kept events, and the start of each gap that has not ended, sorted by key.
 func (t *Tracker) eventList() []Event {
-	events := make([]Event, 0, len(t.events))
-	for _, key := range slices.Sorted(maps.Keys(t.events)) {
-		events = append(events, t.events[key])
+	all := maps.Clone(t.events)
+	for _, gap := range t.gaps {
+		if gap.Until.IsZero() {
+			all[gap.key()] = gap
+		}
+	}
+	events := make([]Event, 0, len(all))
+	for _, key := range slices.Sorted(maps.Keys(all)) {
+		events = append(events, all[key])
 	}
 	return events
 }

@@ -12,7 +12,7 @@ func addManualMoves(records []Record) {
 	var outdated []*Record // Pacemaker's state may be outdated in these
 	for i := range records {
 		r := &records[i]
-		if r.Schema != Schema || r.isReportedByCIB() && len(outdated) == 0 {
+		if r.Schema != Schema || r.isReportedByCIB() && len(outdated) == 0 || r.isDisconnected(records) {
 			continue
 		}
 		outdated = append(outdated, r)

@@ -222,7 +222,7 @@ func (r factLog) lastMembership(node string, until time.Time) (last time.Time) {
 func (r factLog) correctLoss(f, previous Fact) Fact {
 	reportedAt := f.At
 	if token, found := r.tokenStop(f.Node, previous.At, reportedAt); found {
-		f.At, f.Basis, f.How = token.At, token.Basis, token.How
+		f.At, f.Basis, f.How, f.Silence = token.At, token.Basis, token.How, token.Silence
 	}
 	var excludedAt time.Time
 	for _, view := range slices.Backward(r.exclusions) {
@@ -251,9 +251,10 @@ func (r factLog) tokenStop(node string, after, until time.Time) (stop Fact, foun
 	var hasOtherLeft bool
 	for _, t := range r.bySubject[SubjectToken] {
 		switch {
-		case !t.At.After(after) || t.At.After(until) || until.Sub(t.At) >= max(maxLossDelay, lossFactor*t.Silence):
-		case t.Node == node && found:
+		case !t.At.After(after) || until.Sub(t.At) >= max(maxLossDelay, lossFactor*t.Silence):
+		case t.Node == node && found && t.At.Sub(until) <= maxEstimateError: // the CIB can be faster
 			return stop, true
+		case t.At.After(until):
 		case t.Node == node:
 			return t, true
 		case t.Node != "":
@@ -262,7 +263,8 @@ func (r factLog) tokenStop(node string, after, until time.Time) (stop Fact, foun
 			stop, found, hasOtherLeft = t, true, false
 		}
 	}
-	return stop, found
+	// The node has not left the membership, so an old stop of the token had another reason.
+	return stop, found && until.Sub(stop.At) < maxLossDelay
 }
 
 // addReturn adds the fact f that a node returned with its resources, because it was only
@@ -278,7 +280,7 @@ func (r factLog) addReturn(t timeline, f, lost Fact) timeline {
 			return r.addRejoined(t, f, view)
 		}
 	}
-	if len(t) > 0 && f.At.Sub(lost.At) <= maxShortLoss {
+	if len(t) > 0 && f.At.Sub(lost.At) <= max(maxShortLoss, lossFactor*lost.Silence) {
 		return t[:len(t)-1]
 	}
 	return append(t, f)

@@ -40,6 +40,7 @@ type Tracker struct {
 	boots   map[string]time.Time // the wall clock when the monotonic one of a boot was 0
 	failing map[instance]bool    // resources on a node that have failed and not started again
 	unfit   map[instance]bool    // servers that should not serve clients; state.unfit lacks the kept events
+	gaps    map[Source]Event     // the report of a gap that arrived last; also if it is no longer kept
 	resumed Record               // from the previous run, until its interruption ends
 
 	seen   time.Time // arrival of the newest event, by the clock that Advance uses
@@ -60,6 +61,7 @@ func NewTracker(node string) *Tracker {
 	return &Tracker{
 		node: node, state: newCluster(), events: map[string]Event{}, written: map[string]written{},
 		boots: map[string]time.Time{}, failing: map[instance]bool{}, unfit: map[instance]bool{},
+		gaps: map[Source]Event{},
 	}
 }
 
@@ -100,6 +102,9 @@ func (t *Tracker) add(e Event) bool {
 		return false
 	}
 	t.events[key] = e
+	if e.Kind == Gap {
+		t.gaps[e.Source] = e
+	}
 	t.updateInstances(e)
 	t.seen = e.Seen.Wall
 	t.newest = laterTime(t.newest, laterTime(e.At.Wall, t.correctedTime(e.Seen)))
@@ -116,17 +121,24 @@ func (t *Tracker) adoptClock(set Moment) {
 	}
 	step := set.Wall.Add(-set.Mono).Sub(boot)
 	t.boots[set.Boot], t.newest = boot.Add(step), t.newest.Add(step)
-	events := map[string]Event{}
-	for _, e := range t.events {
+	convert := func(e Event) Event {
 		if e.At.Mono != 0 && e.At.Boot == set.Boot {
 			e.At.Wall = e.At.Wall.Add(step)
 		}
 		if !e.Until.IsZero() && e.Seen.Boot == set.Boot {
 			e.Until = e.Until.Add(step)
 		}
+		return e
+	}
+	events := map[string]Event{}
+	for _, e := range t.events {
+		e = convert(e)
 		events[e.key()] = e
 	}
 	t.events = events
+	for source, gap := range t.gaps {
+		t.gaps[source] = convert(gap)
+	}
 }
 
 // correctedTime returns the wall time of a moment, corrected for clock steps since the oldest kept
