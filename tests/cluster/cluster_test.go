@@ -50,7 +50,7 @@ func TestCluster(t *testing.T) {
 func runSteps(t *testing.T, steps []step) {
 	f := startLab(t)
 	for _, s := range steps {
-		if !t.Run(s.name, func(t *testing.T) { s.run(t, f) }) {
+		if !t.Run(s.name, func(t *testing.T) { defer f.logComponents(t); s.run(t, f) }) {
 			t.Fatalf("the other steps need a healthy cluster, but %q failed", s.name)
 		}
 	}

@@ -130,6 +130,25 @@ func (f *fixture) endWithTest(t *testing.T) {
 	})
 }
 
+// logComponents logs the last changes of Galera's membership on each node if the test has failed. The
+// saved logs have them too, but a CI system may only keep the output.
+func (f *fixture) logComponents(t *testing.T) {
+	t.Helper()
+	if !t.Failed() {
+		return
+	}
+	const command = `journalctl --unit mariadb --output short-precise --no-hostname --lines 14 \
+		--grep 'New COMPONENT|install timer expired|declaring inactive|last inactive check' |
+		sort | sed 's/ mariadbd.*WSREP://; s/evs::proto(.*))//'`
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(t.Context()), time.Minute)
+	defer cancel()
+	for _, node := range lab.NodeNames() {
+		if out, err := f.Exec(ctx, node, "sh", "-c", command); err == nil {
+			t.Logf("Galera's membership on %s:\n%s", node, strings.TrimSpace(out))
+		}
+	}
+}
+
 // testWriter writes to the log of a test.
 type testWriter struct{ t *testing.T }
 

@@ -35,7 +35,7 @@ func testScenarios(t *testing.T, f *fixture) {
 		{"one node does not have the interface of a floating IP", testMissingInterface},
 		{"pcs rejects invalid parameters", testAgentValidation},
 	} {
-		if !t.Run(scenario.name, func(t *testing.T) { scenario.run(t, f) }) {
+		if !t.Run(scenario.name, func(t *testing.T) { defer f.logComponents(t); scenario.run(t, f) }) {
 			t.Fatalf("the other scenarios need a healthy cluster, but %q failed", scenario.name)
 		}
 	}
