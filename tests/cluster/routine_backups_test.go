@@ -61,7 +61,7 @@ func testBackupUnderLoad(t *testing.T, f *fixture) {
 		}
 	}
 	f.checkBackups(t, node, "full", "full", "incremental")
-	tables := f.runSQL(t, node, "SELECT COUNT(*) FROM information_schema.TABLES WHERE TABLE_SCHEMA IN ('chaos', 'shop', 'holdfast')")
+	tables := f.runSQL(t, node, "SELECT COUNT(*) FROM information_schema.TABLES WHERE TABLE_SCHEMA IN ('app', 'chaos', 'shop', 'holdfast')")
 	for _, b := range f.listBackups(t, node)[1:] { // the first backup is older than these tables
 		if strconv.Itoa(b.Counted) != tables {
 			t.Errorf("the proof of the %s backup %s has compared the rows of %d tables, want %s", b.Kind, b.ID, b.Counted, tables)
