@@ -3,7 +3,6 @@
 package cluster
 
 import (
-	"context"
 	"fmt"
 	"regexp"
 	"strings"
@@ -17,6 +16,7 @@ import (
 func certificateCases() []routineCase {
 	return []routineCase{
 		{name: "encrypted-traffic", expected: "rows are encrypted on the network, also in state transfers with rsync, and only a node with a certificate can join", run: testEncryptedTraffic},
+		{name: "plain-traffic", expected: "without encryption, the same captures contain the rows", ownCluster: true, run: testPlainTraffic},
 		{name: "switched-to-encryption", expected: "a running cluster is switched to encryption, and the floating IP moves at most twice", run: testSwitchToEncryption},
 		{name: "certificates-renewed", expected: "servers use new certificates without a restart", run: testRenewedCertificates},
 		{name: "secrets-replaced", expected: "all secrets are replaced while the cluster serves, and a stolen certificate no longer lets a machine join", run: testReplacedSecrets},
@@ -27,107 +27,6 @@ func certificateCases() []routineCase {
 func certificatesGuide(t *testing.T) []commandBlock {
 	t.Helper()
 	return readGuideBlocks(t, "certificates.md", 8)
-}
-
-// captureTraffic is a Python program that saves the TCP traffic of a node, in a file for each port
-// of a server.
-const captureTraffic = `
-import socket, struct
-ports = {port: open("/var/tmp/traffic.%d" % port, "wb", 0) for port in (3306, 4444, 4567, 4568)}
-wire = socket.socket(socket.AF_PACKET, socket.SOCK_DGRAM, socket.htons(3))
-print("capturing", flush=True)
-while True:
-    packet = wire.recv(1 << 18)
-    if packet[0] >> 4 != 4 or packet[9] != socket.IPPROTO_TCP:
-        continue
-    tcp = packet[(packet[0] & 15) * 4:]
-    for port in struct.unpack("!HH", tcp[:4]):
-        if port in ports:
-            ports[port].write(tcp[(tcp[12] >> 4) * 4:])
-`
-
-// searchedWord is in the rows that the tests search for in the captured traffic.
-const searchedWord = "platypus-on-the-wire"
-
-// startCapture starts to save the TCP traffic of db3 in files. undoChanges ends this and deletes
-// the files.
-func (f *fixture) startCapture(t *testing.T) {
-	t.Helper()
-	f.changeNode(t, "db3", "systemd-run --unit=capture python3 -c '"+captureTraffic+"'", "systemctl stop capture; rm -f /var/tmp/traffic.*")
-}
-
-// checkPlainTextIsFound checks the capture itself: it must contain a row that a cluster without
-// encryption replicates. Otherwise testEncryptedTraffic would prove nothing.
-func (f *fixture) checkPlainTextIsFound(t *testing.T) {
-	t.Helper()
-	f.startCapture(t)
-	f.runSQL(t, "db1", "CREATE TABLE IF NOT EXISTS chaos.words (n INT PRIMARY KEY, word TEXT)")
-	err := lab.WaitFor(t.Context(), f.timeout, "the row in the captured replication", func(ctx context.Context) (string, bool) {
-		f.runSQL(t, "db1", "REPLACE INTO chaos.words VALUES (4, CONCAT('"+searchedWord+" ', NOW(6)))")
-		out, err := f.Exec(ctx, "db3", "grep", "-caF", searchedWord, "/var/tmp/traffic.4567")
-		return out, err == nil
-	})
-	if err != nil {
-		t.Error(err)
-	}
-	f.undoChanges(t, "db3")
-}
-
-// testEncryptedTraffic captures the traffic of db3 during an SST with each method, and during an IST.
-// A row must not be readable in the traffic between servers. It is readable in the connections of
-// clients, which need no encryption.
-func testEncryptedTraffic(t *testing.T, f *fixture) {
-	// This connection is not encrypted, so the capture must find the word there.
-	write := func(n int) {
-		f.run(t, "db3", "mariadb", "--host="+lab.FloatingIP, "--user=chaos", "--password="+chaosPassword, "--skip-ssl", "-e",
-			fmt.Sprintf("CREATE TABLE IF NOT EXISTS chaos.words (n INT PRIMARY KEY, word TEXT); REPLACE INTO chaos.words VALUES (%d, '%s')", n, searchedWord))
-	}
-	rejoin := func(n int, whileStopped func()) {
-		f.putInStandby(t, "db3")
-		write(n)
-		whileStopped()
-		f.run(t, "db1", "pcs", "node", "unstandby", "db3")
-		f.waitHealthy(t, "db1")
-		f.waitSynced(t)
-	}
-	deleteData := func() { f.run(t, "db3", "sh", "-c", "rm -rf /var/lib/mysql/*") }
-	if holder, _ := f.holder(t); holder == "db3" {
-		f.putInStandby(t, "db3")
-		f.run(t, "db1", "pcs", "node", "unstandby", "db3")
-		f.waitHealthy(t, "db1")
-	}
-	f.startCapture(t)
-	rejoin(1, deleteData)
-	f.useRsync(t, "db3")
-	rejoin(2, deleteData)
-	if log := f.lastStartLog(t, "db3"); !strings.Contains(log, "Using stunnel") || !strings.Contains(log, "rsync SST completed on joiner") {
-		t.Errorf("db3 has not received its data with rsync and stunnel:\n%s", log)
-	}
-	rejoin(3, func() { f.checkJoinNeedsCertificate(t, "db3") })
-	write(4)
-	for port, visible := range map[int]bool{3306: true, 4444: false, 4567: false, 4568: false} {
-		file := fmt.Sprintf("/var/tmp/traffic.%d", port)
-		if size := strings.TrimSpace(f.run(t, "db3", "stat", "--format=%s", file)); len(size) < 3 {
-			t.Errorf("only %s bytes were captured on port %d", size, port)
-		}
-		if _, err := f.Exec(t.Context(), "db3", "grep", "-qaF", searchedWord, file); (err == nil) != visible {
-			t.Errorf("the row is readable on port %d: %v, want %v", port, err == nil, visible)
-		}
-	}
-	f.undoAllChanges(t)
-}
-
-// useRsync sets SST_METHOD=rsync on a node, whose server must be started again. With encryption, the
-// joiner and the donor need stunnel.
-func (f *fixture) useRsync(t *testing.T, node string) {
-	t.Helper()
-	f.downloadPackages(t, "netbase", "stunnel4")
-	const install = "DEBIAN_FRONTEND=noninteractive dpkg -i /var/tmp/netbase.deb /var/tmp/stunnel4.deb"
-	if err := f.runOnAllNodes(t.Context(), "sh", "-c", install); err != nil {
-		t.Fatal(err)
-	}
-	const setMethod = "sed -i 's/^SST_METHOD=.*/SST_METHOD=%s/' /etc/holdfast/cluster.conf; holdfast-cluster prepare"
-	f.changeNode(t, node, fmt.Sprintf(setMethod, "rsync"), fmt.Sprintf(setMethod, "mariabackup"))
 }
 
 // nodeCertificate is the file with the certificates and the private key of a node.
@@ -211,7 +110,6 @@ const arbitratorLogs = "/var/tmp/arbitrator.log"
 func testSwitchToEncryption(t *testing.T, f *fixture) {
 	guide := certificatesGuide(t)
 	f.disableEncryption(t)
-	f.checkPlainTextIsFound(t)
 	timeout := regexp.MustCompile(`evs\.suspect_timeout = \w+(\.\w+)?`).FindString(f.runSQL(t, "db1", "SELECT @@wsrep_provider_options"))
 	f.measurePlannedMove(t)
 	const pcs = "/usr/local/sbin/pcs"
