@@ -14,8 +14,8 @@ import (
 	"holdfast/tests/lab"
 )
 
-// backupCases are about holdfast-backup. The store is a directory of one node, because the nodes
-// share no file system.
+// backupCases are about holdfast-backup. The store is a directory of one node. See also
+// sharedStoreCases.
 func backupCases() []routineCase {
 	return []routineCase{
 		{name: "backup-under-load", expected: "no write takes half a second longer during a backup", ownCluster: true, run: testBackupUnderLoad},

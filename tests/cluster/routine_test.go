@@ -28,7 +28,7 @@ type routineCase struct {
 	ownCluster bool // chaos does not write meanwhile, and the next case gets a new cluster
 }
 
-// routineCases returns all cases of TestRoutine. Those that upgrade a cluster with Debian 12 need nodes of that suite.
+// routineCases returns all cases of TestRoutine. Some need nodes with Debian 12.
 func routineCases() []routineCase {
 	cases := slices.Concat(
 		accountCases(),
@@ -51,7 +51,7 @@ func routineCases() []routineCase {
 		setupCases(),
 	)
 	if suite := os.Getenv("SUITE"); suite == "" || suite == image.DefaultSuite {
-		cases = slices.Concat(cases, upgradeCases(), releaseCases())
+		cases = slices.Concat(cases, upgradeCases(), releaseCases(), sharedStoreCases())
 	}
 	return cases
 }
