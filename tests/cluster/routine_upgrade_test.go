@@ -4,15 +4,17 @@ package cluster
 
 import (
 	"context"
+	"encoding/json"
 	"os/exec"
 	"path/filepath"
 	"testing"
 	"time"
 
+	"holdfast/crmbridge/report"
 	"holdfast/tests/lab"
 )
 
-// oldCommit is the commit of the packages from which testAgentsUpgrade upgrades. They do not work with Debian 13.
+// oldCommit is the commit of the packages from which the tests upgrade. They do not work with Debian 13.
 const oldCommit = "c57256c"
 
 // upgradeCases upgrade the packages of this project.
@@ -24,12 +26,14 @@ func upgradeCases() []routineCase {
 			run: func(t *testing.T, f *fixture) { testAgentsUpgrade(t, f, true) }},
 		{name: "holdfast-upgrade", expected: "holdfast-cluster upgrades itself and continues after a reboot; the commands of the guide also work", ownCluster: true,
 			run: testHoldfastUpgrade},
+		{name: "crmbridge-upgrade", expected: "after an upgrade, crmbridge continues the chain of its journal entries, and shows the old records", ownCluster: true,
+			run: testCrmbridgeUpgrade},
 	}
 }
 
 // buildOldPackages builds the packages of oldCommit in build, unless they are there, and returns
-// their paths.
-func buildOldPackages(t *testing.T) []string {
+// the paths of those with these names.
+func buildOldPackages(t *testing.T, names ...string) []string {
 	t.Helper()
 	buildDirLock.Lock()
 	defer buildDirLock.Unlock()
@@ -39,13 +43,13 @@ func buildOldPackages(t *testing.T) []string {
 	}
 	find := func() []string {
 		var debs []string
-		for _, name := range []string{"holdfast-agents", "holdfast-cluster"} {
+		for _, name := range names {
 			found, _ := filepath.Glob(filepath.Join(out, name+"_*.deb"))
 			debs = append(debs, found...)
 		}
 		return debs
 	}
-	if debs := find(); len(debs) == 2 {
+	if debs := find(); len(debs) == len(names) {
 		return debs
 	}
 	source := filepath.Join(t.TempDir(), "holdfast")
@@ -61,8 +65,8 @@ func buildOldPackages(t *testing.T) []string {
 		}
 	}
 	debs := find()
-	if len(debs) != 2 {
-		t.Fatalf("the build of %s has the packages %v, want 2", oldCommit, debs)
+	if len(debs) != len(names) {
+		t.Fatalf("the build of %s has the packages %v, want %v", oldCommit, debs, names)
 	}
 	return debs
 }
@@ -72,7 +76,7 @@ func buildOldPackages(t *testing.T) []string {
 // cut before the upgrade of the last one.
 func testAgentsUpgrade(t *testing.T, f *fixture, powerCut bool) {
 	current := f.options.Debs
-	f.options.Debs = buildOldPackages(t)
+	f.options.Debs = buildOldPackages(t, "holdfast-agents", "holdfast-cluster")
 	err := f.replaceLab(t.Context(), t)
 	f.options.Debs = current
 	if err != nil {
@@ -158,4 +162,42 @@ func testHoldfastUpgrade(t *testing.T, f *fixture) {
 			f.waitHealthy(t, node)
 		}
 	})
+}
+
+// testCrmbridgeUpgrade records a failover with the crmbridge of oldCommit, and another one after an upgrade.
+// Both records must be in one intact chain.
+func testCrmbridgeUpgrade(t *testing.T, f *fixture) {
+	const node = "db1"
+	if err := f.replaceLab(t.Context(), t); err != nil { // an earlier case may have left a chain
+		t.Fatal(err)
+	}
+	var records []record
+	for _, deb := range append(buildOldPackages(t, "holdfast-crmbridge"), f.findPackage(t, "holdfast-crmbridge")) {
+		if err := f.Install(t.Context(), node, deb); err != nil {
+			t.Fatal(err)
+		}
+		// The installed program must run, and be connected. The versions have different words for this.
+		f.run(t, node, "sh", "-c", `until cmp -s $(command -v crmbridge) /proc/$(systemctl show -P MainPID $0)/exe &&
+			systemctl show -P StatusText $0 | grep -qE 'following everything|connected to all sources'; do sleep 0.2; done`, crmbridgeUnit)
+		holder, _ := f.holder(t)
+		begin := time.Now()
+		f.killServer(t, holder)
+		records = append(records, f.waitRecord(t, node, []string{"database-died", "database-failed"}, begin))
+		f.waitHealthy(t, node)
+		f.run(t, node, "pcs", "resource", "cleanup")
+		f.run(t, node, "crm_resource", "--wait", "--timeout", "120")
+	}
+	if len(records[0].Facts) > 0 || len(records[1].Facts) == 0 {
+		t.Errorf("only the new version has facts in its records, but these are the records: %+v", records)
+	}
+	for _, r := range records {
+		t.Log(f.run(t, node, "crmbridge", "show", r.ID))
+	}
+	var v report.Verification
+	if err := json.Unmarshal([]byte(f.run(t, node, "crmbridge", "verify", "--output", "json")), &v); err != nil {
+		t.Fatal(err)
+	}
+	if !v.Intact || v.Foreign > 0 || len(v.Chains) != 1 || v.Chains[0].First != 1 {
+		t.Errorf("crmbridge verify reports %+v, want one intact chain from the first entry on", v)
+	}
 }
