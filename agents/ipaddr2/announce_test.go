@@ -14,6 +14,8 @@ import (
 
 	"github.com/mdlayher/packet"
 	"github.com/vishvananda/netlink"
+
+	"holdfast/ocf"
 )
 
 // TestAnnouncements checks the ARP packets that the client receives. start sends arp_count pairs of a request and
@@ -55,6 +57,28 @@ func TestAnnouncements(t *testing.T) {
 		c.waitAnnouncersEnded(t)
 	}
 	c.want(t, 0, "stop", "ip="+address.String())
+}
+
+// TestRestoredAddressIsAnnounced: a monitor that adds a removed address again announces it like a start.
+func TestRestoredAddressIsAnnounced(t *testing.T) {
+	t.Parallel()
+	c := newTestNetwork(t)
+	wire := c.listen(t)
+	eth0, err := net.InterfaceByName("eth0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	a := &agent{
+		kernel: netlinkKernel{}, cluster: fakeCluster{isWanted: true}, state: runDirectory{"/run/holdfast"},
+		announcer: announceProgram{path: c.announce, directory: "/run/holdfast"},
+	}
+	if code, output := runInAgent(t, a, a.monitorAndRestore, "arp_count=2", "arp_interval=20"); code != ocf.Success {
+		t.Fatalf("the monitor returned %v: %s", code, output)
+	}
+	const want = "request reply request reply "
+	if got := readAnnouncements(t, wire, netip.MustParseAddr("192.168.144.2"), eth0.HardwareAddr, len(want)); got != want {
+		t.Errorf("the monitor sent %q, want %q", got, want)
+	}
 }
 
 // TestStopEndsAnnouncements: the announcements in the background end after stop, and after an administrator has

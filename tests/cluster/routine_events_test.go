@@ -60,10 +60,10 @@ func (f *fixture) checkOneFailure(t *testing.T, node string) {
 	f.waitHealthy(t, node)
 }
 
-// testServerFailures kills the server on a node, and then suspends it.
+// testServerFailures kills the server on a node, then suspends it, and then shuts it down.
 func (f *fixture) testServerFailures(t *testing.T, node string) {
 	t.Helper()
-	for _, signal := range []string{"KILL", "STOP"} {
+	for _, signal := range []string{"KILL", "STOP", "TERM"} {
 		f.waitPendingMonitor(t, node, "galera")
 		f.run(t, node, "systemctl", "kill", "--kill-whom=main", "--signal="+signal, "mariadb.service")
 		f.checkOneFailure(t, node)
@@ -107,7 +107,7 @@ func (f *fixture) testDeletedFloatingIP(t *testing.T, node string) {
 }
 
 // testFailureEvents deletes the floating IP, which the agent must add again without a failed
-// action. Then it kills and suspends two servers: first on a node without the floating IP, then on
+// action. Then it lets two servers fail: first on a node without the floating IP, then on
 // the node with it. Pacemaker must count each of these failures exactly once.
 func testFailureEvents(t *testing.T, f *fixture) {
 	f.setLongMonitorTimeouts(t)
