@@ -63,9 +63,7 @@ func (f *fixture) cutPowerDuringBackup(t *testing.T, holder, lost, next string) 
 	if out := f.runBackupCommand(t, next, "run", "--here", "--now"); !strings.Contains(out, "holdfast-backup runs on "+lost) {
 		t.Errorf("%s does not wait for the backup of %s", next, lost)
 	}
-	if err := f.PowerOff(t.Context(), lost); err != nil {
-		t.Fatal(err)
-	}
+	f.powerOff(t, lost)
 	f.waitPromoted(t, holder, holder, next)
 	f.waitSynced(t, holder, next)
 	lock := f.run(t, next, "crm_attribute", "--type", "crm_config", "--name", "holdfast-backup", "--query", "--quiet")
