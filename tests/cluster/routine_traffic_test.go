@@ -128,6 +128,9 @@ func testEncryptedTraffic(t *testing.T, f *fixture) {
 			t.Errorf("%s: a row is readable on the ports %v", tr.name, readable)
 		}
 	}
+	if log := f.lastStartLog(t, "db3"); !strings.Contains(log, "Using stunnel") {
+		t.Errorf("db3 has not received its data through stunnel:\n%s", log)
+	}
 	f.putInStandby(t, "db3")
 	f.checkJoinNeedsCertificate(t, "db3")
 	f.run(t, "db1", "pcs", "node", "unstandby", "db3")
