@@ -35,7 +35,7 @@ func TestPlan(t *testing.T) {
 
 func TestEstimate(t *testing.T) {
 	todo := newPlan([]string{"power-cut"}, allVariants(), 2)
-	running, all := estimate(todo, lab.HeartbeatDefault), estimate(todo, "")
+	running, all := failoverResults.estimate(todo, lab.HeartbeatDefault), failoverResults.estimate(todo, "")
 	// Four changes of the variant, and six repetitions, each after half a cycle of its monitors.
 	if running != 4*time.Minute+6*40*time.Second+4*5*time.Second+61*time.Second || all <= running {
 		t.Errorf("%v with a cluster, %v without", running, all)

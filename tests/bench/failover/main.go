@@ -120,7 +120,7 @@ func measureAll(ctx context.Context, saved results, rows []row, todo []repetitio
 	if err != nil {
 		return rows, err
 	}
-	fmt.Fprintf(progress, "%d repetitions, which take about %.0f minutes\n", len(todo), estimate(todo, "").Minutes())
+	fmt.Fprintf(progress, "%d repetitions, which take about %.0f minutes\n", len(todo), saved.estimate(todo, "").Minutes())
 	c := cluster{results: saved, debs: debs, progress: progress}
 	defer func() {
 		if err != nil && ctx.Err() == nil && c.lab != nil {
@@ -133,7 +133,7 @@ func measureAll(ctx context.Context, saved results, rows []row, todo []repetitio
 	}
 	for i, r := range todo {
 		fmt.Fprintf(progress, "\n%d of %d: %s with %s, repetition %d; about %.0f minutes left\n",
-			i+1, len(todo), r.fault, r.variant, r.number, estimate(todo[i:], c.variant).Minutes())
+			i+1, len(todo), r.fault, r.variant, r.number, saved.estimate(todo[i:], c.variant).Minutes())
 		run, err := c.measure(ctx, r)
 		if err != nil {
 			return rows, err

@@ -25,13 +25,17 @@ const (
 	stopTimeout   = time.Minute
 )
 
-// monitorCycle returns the time between the starts of two monitors of a promoted server. A random delay
-// up to this time makes each moment of the cycle equally likely for a fault.
-func monitorCycle(v lab.Variant) time.Duration {
-	if v == lab.HeartbeatDefault || v == lab.HeartbeatTuned {
+// monitorCycle returns the time after which the checks of a promoted server repeat. A random delay up
+// to this time makes each moment of the cycle equally likely for a fault.
+func (p results) monitorCycle(v lab.Variant) time.Duration {
+	switch {
+	case p == waitsResults:
+		return time.Second // all variants have the same pause between two monitors
+	case v == lab.HeartbeatDefault || v == lab.HeartbeatTuned:
 		return 10 * time.Second // or a tenth of it
+	default:
+		return 61 * time.Second // our agents wait for 60 s, and the next monitor starts a second later
 	}
-	return 61 * time.Second // our agents wait for 60 s, and the next monitor starts a second later
 }
 
 // measure injects the fault of a repetition and returns the run of chaos, which has one result. If
@@ -98,7 +102,7 @@ func (c *cluster) inject(ctx context.Context, r repetition, dir string) (result.
 	if err := c.prioritizeNodes(ctx); err != nil {
 		return result.Run{}, err
 	}
-	if !wait.For(ctx, rand.N(monitorCycle(r.variant))) {
+	if !wait.For(ctx, rand.N(c.results.monitorCycle(r.variant))) {
 		return result.Run{}, context.Cause(ctx)
 	}
 	return c.runChaos(ctx, "run", r.fault, "--address", lab.FloatingIP, "--target", "lab", "--labctl", labctlProgram+" --state "+c.lab.State(),

@@ -50,7 +50,7 @@ func newPlan(faults []string, variants []lab.Variant, repeat int) []repetition {
 
 // estimate returns roughly how long the repetitions take on a machine with two cores. current is the
 // variant of the cluster, or "" if there is no cluster yet.
-func estimate(todo []repetition, current lab.Variant) time.Duration {
+func (p results) estimate(todo []repetition, current lab.Variant) time.Duration {
 	const (
 		newCluster = 4 * time.Minute
 		change     = time.Minute // to another variant
@@ -73,7 +73,7 @@ func estimate(todo []repetition, current lab.Variant) time.Duration {
 		} else {
 			total += usual
 		}
-		total += monitorCycle(r.variant) / 2
+		total += p.monitorCycle(r.variant) / 2
 	}
 	return total
 }

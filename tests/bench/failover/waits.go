@@ -30,6 +30,8 @@ func fixedWaits() []fixedWait {
 		{variant: "transition-delay=0s", faults: []string{"database-kill", "power-cut"}, command: "pcs property set transition-delay=0s"},
 		{variant: "unpromoted-monitor=2s", faults: []string{"all-databases-kill"},
 			command: "pcs resource update galera op monitor interval=2s timeout=30s role=Unpromoted"},
+		{variant: "dependentsStartTime=0s", faults: []string{"all-databases-kill"}, file: "waiting.go"},
+		{variant: "joinRequestInterval=0s", faults: []string{"all-databases-kill"}, file: "waiting.go"},
 		{variant: "nonPrimaryTolerance=300ms", faults: []string{"second-fault"}, file: "monitor.go"},
 		{variant: "noWriteLimit=1200ms", faults: []string{"disk-stalled"}, file: "disk_stall.go"},
 		{variant: "stateInterval=50ms", faults: []string{"database-hang"}, file: "watch.go"},
