@@ -33,8 +33,8 @@ func fixedWaits() []fixedWait {
 		{variant: "dependentsStartTime=0s", faults: []string{"all-databases-kill"}, file: "waiting.go"},
 		{variant: "joinRequestInterval=0s", faults: []string{"all-databases-kill"}, file: "waiting.go"},
 		{variant: "nonPrimaryTolerance=300ms", faults: []string{"second-fault"}, file: "monitor.go"},
-		{variant: "noWriteLimit=1200ms", faults: []string{"disk-stalled"}, file: "disk_stall.go"},
-		{variant: "stateInterval=50ms", faults: []string{"database-hang"}, file: "watch.go"},
+		{variant: "noWriteLimit=450ms", faults: []string{"disk-stalled"}, file: "disk_stall.go"},
+		{variant: "stateInterval=50ms", faults: []string{"database-hang", "disk-stalled"}, file: "watch.go"},
 		{variant: "exitDelay=0s", faults: []string{"database-kill"}, file: "watch.go"},
 	}
 }
