@@ -3,8 +3,6 @@
 package cluster
 
 import (
-	"fmt"
-	"strings"
 	"testing"
 	"time"
 )
@@ -83,11 +81,8 @@ func (f *fixture) checkNoFalseAlarm(t *testing.T, d disturbance) {
 	if now := f.membershipID(t, holder); now != members {
 		t.Errorf("%s: the members of the Galera cluster have changed: the membership has the ID %s, was %s", when, now, members)
 	}
-	log := f.run(t, holder, "journalctl", "--quiet", "--identifier=pacemaker-attrd", "--output=cat", fmt.Sprintf("--since=@%d", begin.Unix()))
-	for line := range strings.Lines(log) {
-		if strings.Contains(line, "Setting fail-count-") {
-			t.Errorf("%s: Pacemaker has counted a failure: %s", when, line)
-		}
+	for _, line := range f.countedFailures(t, holder, begin) {
+		t.Errorf("%s: Pacemaker has counted a failure: %s", when, line)
 	}
 }
 

@@ -17,13 +17,13 @@ func eventCases() []routineCase {
 	return []routineCase{
 		{name: "failure-events", expected: "a monitor that waits reports a failure at once, and Pacemaker counts it once", run: testFailureEvents},
 		{name: "no-false-events", expected: "planned actions of Pacemaker and administrators are not reported as failures", run: testNoFalseEvents},
-		{name: "events-and-crmbridge", expected: "the monitors report failures while crmbridge is stopped or frozen", run: testEventsWithoutCrmbridge},
+		{name: "events-and-crmbridge", expected: "the monitors report failures while crmbridge is stopped, frozen or killed", run: testEventsWithoutCrmbridge},
 		{name: "lost-attributes", expected: "no server stops when Pacemaker has lost the attributes of all nodes", run: testLostAttributes},
 	}
 }
 
 // setLongMonitorTimeouts makes each monitor wait for events for more than ten minutes. So a failure
-// that Pacemaker shows earlier was reported by an event.
+// that Pacemaker shows earlier was reported by a monitor that was waiting.
 func (f *fixture) setLongMonitorTimeouts(t *testing.T) {
 	t.Helper()
 	f.run(t, "db1", "pcs", "resource", "update", "galera", "op", "monitor", "interval=1s", "timeout=3600s", "role=Promoted")
@@ -41,20 +41,31 @@ func (f *fixture) waitPendingMonitor(t *testing.T, node, agent string) {
 	})
 }
 
-// checkOneFailure waits until Pacemaker has counted a failure of the server on a node, and fails
-// the test if it counts more than one. Then it deletes the failure, and returns when the cluster is
-// healthy.
-func (f *fixture) checkOneFailure(t *testing.T, node string) {
+// countedFailures returns a line for each failure of any resource that Pacemaker has counted since a
+// time. It reads the journal of a node, because failure-timeout deletes the counts.
+func (f *fixture) countedFailures(t *testing.T, node string, since time.Time) (lines []string) {
 	t.Helper()
-	count := ""
+	log := f.run(t, node, "journalctl", "--quiet", "--identifier=pacemaker-attrd", "--output=cat", fmt.Sprintf("--since=@%d", since.Unix()))
+	for line := range strings.Lines(log) {
+		if strings.Contains(line, "Setting fail-count-") && !strings.Contains(line, "-> (unset)") {
+			lines = append(lines, line)
+		}
+	}
+	return lines
+}
+
+// checkOneFailure waits until Pacemaker has counted a failure of the server on a node, and fails
+// the test unless this is the only one since a time. Then it deletes the failure, and returns when the
+// cluster is healthy.
+func (f *fixture) checkOneFailure(t *testing.T, node string, since time.Time) {
+	t.Helper()
 	waitUntil(t, f.timeout, "a failure of the server on "+node, func(ctx context.Context) (string, bool) {
-		count = f.nodeAttribute(ctx, node, "fail-count-galera#monitor_1000")
+		count := f.nodeAttribute(ctx, node, "fail-count-galera#monitor_1000")
 		return count, count != ""
 	})
 	f.waitHealthy(t, node)
-	// After failure-timeout, Pacemaker deletes the count.
-	if now := f.nodeAttribute(t.Context(), node, "fail-count-galera#monitor_1000"); count != "1" || now != "1" && now != "" {
-		t.Errorf("Pacemaker counted %s failures of the server on %s, then %s", count, node, now)
+	if lines := f.countedFailures(t, node, since); len(lines) != 1 || !strings.Contains(lines[0], "(unset) -> 1") {
+		t.Errorf("Pacemaker did not count exactly one failure of the server on %s: %q", node, lines)
 	}
 	f.run(t, node, "pcs", "resource", "cleanup")
 	f.waitHealthy(t, node)
@@ -65,8 +76,9 @@ func (f *fixture) testServerFailures(t *testing.T, node string) {
 	t.Helper()
 	for _, signal := range []string{"KILL", "STOP", "TERM"} {
 		f.waitPendingMonitor(t, node, "galera")
+		begin := time.Now()
 		f.run(t, node, "systemctl", "kill", "--kill-whom=main", "--signal="+signal, "mariadb.service")
-		f.checkOneFailure(t, node)
+		f.checkOneFailure(t, node, begin)
 	}
 }
 
@@ -174,7 +186,7 @@ func (f *fixture) checkMaintenanceKeepsFloatingIPDeleted(t *testing.T) {
 }
 
 // testEventsWithoutCrmbridge deletes the floating IP while crmbridge runs. Then it repeats this,
-// and causes failures of a server, while crmbridge is stopped and while it is frozen.
+// and causes failures of its server, while crmbridge is stopped, frozen or killed.
 func testEventsWithoutCrmbridge(t *testing.T, f *fixture) {
 	f.installCrmbridge(t)
 	f.setLongMonitorTimeouts(t)
@@ -185,13 +197,17 @@ func testEventsWithoutCrmbridge(t *testing.T, f *fixture) {
 	if r.Planned || r.Cause.Node != holder || r.From != holder || r.To != holder {
 		t.Errorf("the record of the deleted floating IP is %+v", r)
 	}
-	for _, command := range []string{"systemctl stop", "systemctl start %[1]s; systemctl freeze"} {
+	for _, command := range []string{
+		"systemctl stop %[1]s",
+		"systemctl freeze %[1]s",
+		"systemctl kill --signal=KILL %[1]s; systemctl stop %[1]s", // or systemd would restart it
+	} {
 		for _, node := range lab.NodeNames() {
-			f.changeNode(t, node, fmt.Sprintf(command+" %[1]s", crmbridgeUnit), fmt.Sprintf("systemctl thaw %[1]s; systemctl start %[1]s", crmbridgeUnit))
+			f.changeNode(t, node, fmt.Sprintf(command, crmbridgeUnit), fmt.Sprintf("systemctl thaw %[1]s; systemctl start %[1]s", crmbridgeUnit))
 		}
-		holder, others := f.holder(t)
+		holder, _ := f.holder(t)
 		f.testDeletedFloatingIP(t, holder)
-		f.testServerFailures(t, others[0])
+		f.testServerFailures(t, holder)
 		f.undoAllChanges(t)
 	}
 	f.purgeCrmbridge(t)
