@@ -28,7 +28,7 @@ type cluster struct {
 	debs     []string // to install on the nodes
 	progress io.Writer
 	variant  lab.Variant // whose resources the cluster has; "" if they may be incomplete
-	// agentChanged is true if the galera agent is not that of the package (fixedWait).
+	// agentChanged is true if an agent is not that of the package (fixedWait).
 	agentChanged bool
 }
 

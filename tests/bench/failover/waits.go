@@ -20,7 +20,7 @@ import (
 type fixedWait struct {
 	variant lab.Variant // NAME=VALUE
 	faults  []string    // those whose interruption can depend on the wait
-	file    string      // in agents/galera, with the constant NAME; "" if command changes the wait
+	file    string      // in agents, with the constant NAME; "" if command changes the wait
 	command string      // a shell command on a node; "" if the constant is changed
 }
 
@@ -30,12 +30,15 @@ func fixedWaits() []fixedWait {
 		{variant: "transition-delay=0s", faults: []string{"database-kill", "power-cut"}, command: "pcs property set transition-delay=0s"},
 		{variant: "unpromoted-monitor=2s", faults: []string{"all-databases-kill"},
 			command: "pcs resource update galera op monitor interval=2s timeout=30s role=Unpromoted"},
-		{variant: "dependentsStartTime=0s", faults: []string{"all-databases-kill"}, file: "waiting.go"},
-		{variant: "joinRequestInterval=0s", faults: []string{"all-databases-kill"}, file: "waiting.go"},
-		{variant: "nonPrimaryTolerance=300ms", faults: []string{"second-fault"}, file: "monitor.go"},
-		{variant: "noWriteLimit=450ms", faults: []string{"disk-stalled"}, file: "disk_stall.go"},
-		{variant: "stateInterval=50ms", faults: []string{"database-hang", "disk-stalled"}, file: "watch.go"},
-		{variant: "exitDelay=0s", faults: []string{"database-kill"}, file: "watch.go"},
+		{variant: "dependentsStartTime=0s", faults: []string{"all-databases-kill"}, file: "galera/waiting.go"},
+		{variant: "joinRequestInterval=0s", faults: []string{"all-databases-kill"}, file: "galera/waiting.go"},
+		{variant: "nonPrimaryTolerance=300ms", faults: []string{"second-fault"}, file: "galera/monitor.go"},
+		{variant: "noWriteLimit=450ms", faults: []string{"disk-stalled"}, file: "galera/disk_stall.go"},
+		{variant: "shortStallLimit=200ms", faults: []string{"disk-stalled"}, file: "galera/disk_stall.go"},
+		{variant: "answerTimeout=300ms", faults: []string{"database-hang"}, file: "galera/monitor.go"},
+		{variant: "linkDownTolerance=0s", faults: []string{"cable-flapping"}, file: "ipaddr2/monitor.go"},
+		{variant: "stateInterval=50ms", faults: []string{"database-hang", "disk-stalled"}, file: "galera/watch.go"},
+		{variant: "exitDelay=0s", faults: []string{"database-kill"}, file: "galera/watch.go"},
 	}
 }
 
@@ -75,10 +78,18 @@ func (w fixedWait) changeConstant(source string) (string, error) {
 	return line.ReplaceAllString(source, fmt.Sprintf("${1} %d * time.Millisecond", length.Milliseconds())), nil
 }
 
-// buildAgent builds the galera agent with the new value of the constant in the directory of the results,
+// agentType returns the name of the installed agent that has the constant.
+func (w fixedWait) agentType() string {
+	if filepath.Dir(w.file) == "ipaddr2" {
+		return "IPaddr2"
+	}
+	return "galera"
+}
+
+// buildAgent builds the agent with the new value of the constant in the directory of the results,
 // and returns the path of the program. It does not change the source file.
 func (w fixedWait) buildAgent(ctx context.Context, saved results) (string, error) {
-	source, err := filepath.Abs(filepath.Join("agents/galera", w.file))
+	source, err := filepath.Abs(filepath.Join("agents", w.file))
 	if err != nil {
 		return "", err
 	}
@@ -95,14 +106,15 @@ func (w fixedWait) buildAgent(ctx context.Context, saved results) (string, error
 	if err != nil {
 		return "", err
 	}
-	replacement, overlay, program := filepath.Join(dir, w.file), filepath.Join(dir, "overlay.json"), filepath.Join(dir, "galera")
+	replacement, overlay := filepath.Join(dir, filepath.Base(w.file)), filepath.Join(dir, "overlay.json")
+	program := filepath.Join(dir, w.agentType())
 	if err := testbed.WriteJSON(overlay, map[string]map[string]string{"Replace": {source: replacement}}); err != nil {
 		return "", err
 	}
 	if err := os.WriteFile(replacement, []byte(changed), 0o644); err != nil {
 		return "", err
 	}
-	cmd := exec.CommandContext(ctx, "go", "build", "-buildvcs=false", "-overlay", overlay, "-o", program, "./agents/galera")
+	cmd := exec.CommandContext(ctx, "go", "build", "-buildvcs=false", "-overlay", overlay, "-o", program, filepath.Dir(source))
 	cmd.Env = append(os.Environ(), "CGO_ENABLED=0") // the nodes may have another C library
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("build the agent with %s: %w\n%s", w.variant, err, out)
@@ -112,15 +124,17 @@ func (w fixedWait) buildAgent(ctx context.Context, saved results) (string, error
 
 const (
 	agentDir = "/usr/lib/ocf/resource.d/holdfast"
-	// replaceAgent is a shell script that restores the original galera agent. If there is a file .changed,
-	// this file then replaces the agent.
+	// replaceAgent is a shell script that restores the original agents. If there is a file
+	// .TYPE.changed, this file then replaces the agent TYPE.
 	replaceAgent = "cd " + agentDir + `
-if [ -e .original ]; then mv .original galera; fi
-if [ -e .changed ]; then ln galera .original; chmod 755 .changed; mv .changed galera; fi`
+for a in galera IPaddr2; do
+	if [ -e .$a.original ]; then mv .$a.original $a; fi
+	if [ -e .$a.changed ]; then ln $a .$a.original; chmod 755 .$a.changed; mv .$a.changed $a; fi
+done`
 )
 
-// setAgent installs the galera agent with the changed wait on all nodes. If w does not change the agent,
-// it restores the original one.
+// setAgent installs the agent with the changed wait on all nodes, and restores the original of
+// every other agent.
 func (c *cluster) setAgent(ctx context.Context, w fixedWait) error {
 	if w.file == "" && !c.agentChanged {
 		return nil
@@ -135,7 +149,7 @@ func (c *cluster) setAgent(ctx context.Context, w fixedWait) error {
 	c.agentChanged = true
 	for _, node := range lab.NodeNames() {
 		if program != "" {
-			if err := c.lab.CopyToNode(ctx, node, program, agentDir+"/.changed"); err != nil {
+			if err := c.lab.CopyToNode(ctx, node, program, agentDir+"/."+w.agentType()+".changed"); err != nil {
 				return err
 			}
 		}

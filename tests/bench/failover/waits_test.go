@@ -18,7 +18,7 @@ func TestFixedWaits(t *testing.T) {
 		if w.file == "" {
 			continue
 		}
-		source, err := os.ReadFile("../../../agents/galera/" + w.file)
+		source, err := os.ReadFile("../../../agents/" + w.file)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -49,6 +49,7 @@ func TestWaitsPlan(t *testing.T) {
 	}
 	want := []repetition{
 		{"database-hang", lab.Holdfast, 1}, {"disk-stalled", lab.Holdfast, 1}, {"disk-stalled", "noWriteLimit=450ms", 1},
+		{"disk-stalled", "shortStallLimit=200ms", 1}, {"database-hang", "answerTimeout=300ms", 1},
 		{"database-hang", "stateInterval=50ms", 1}, {"disk-stalled", "stateInterval=50ms", 1},
 	}
 	if got := newPlan(opts.faults, opts.variants, opts.repeat); !reflect.DeepEqual(got, want) {
