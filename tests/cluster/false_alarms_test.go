@@ -81,8 +81,8 @@ func (f *fixture) checkNoFalseAlarm(t *testing.T, d disturbance) {
 	if now := f.membershipID(t, holder); now != members {
 		t.Errorf("%s: the members of the Galera cluster have changed: the membership has the ID %s, was %s", when, now, members)
 	}
-	for _, line := range f.countedFailures(t, holder, begin) {
-		t.Errorf("%s: Pacemaker has counted a failure: %s", when, line)
+	for _, line := range f.failCountChanges(t, holder, begin) {
+		t.Errorf("%s: a fail count has changed: %s", when, line)
 	}
 }
 

@@ -5,6 +5,7 @@ package cluster
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -41,13 +42,13 @@ func (f *fixture) waitPendingMonitor(t *testing.T, node, agent string) {
 	})
 }
 
-// countedFailures returns a line for each failure of any resource that Pacemaker has counted since a
-// time. It reads the journal of a node, because failure-timeout deletes the counts.
-func (f *fixture) countedFailures(t *testing.T, node string, since time.Time) (lines []string) {
+// failCountChanges returns a line for each change of a fail count of any resource since a time. It
+// reads the journal of a node, because failure-timeout deletes the counts.
+func (f *fixture) failCountChanges(t *testing.T, node string, since time.Time) (lines []string) {
 	t.Helper()
 	log := f.run(t, node, "journalctl", "--quiet", "--identifier=pacemaker-attrd", "--output=cat", fmt.Sprintf("--since=@%d", since.Unix()))
 	for line := range strings.Lines(log) {
-		if strings.Contains(line, "Setting fail-count-") && !strings.Contains(line, "-> (unset)") {
+		if strings.Contains(line, "Setting fail-count-") {
 			lines = append(lines, line)
 		}
 	}
@@ -64,7 +65,9 @@ func (f *fixture) checkOneFailure(t *testing.T, node string, since time.Time) {
 		return count, count != ""
 	})
 	f.waitHealthy(t, node)
-	if lines := f.countedFailures(t, node, since); len(lines) != 1 || !strings.Contains(lines[0], "(unset) -> 1") {
+	isDeletion := func(line string) bool { return strings.Contains(line, "-> (unset)") }
+	lines := slices.DeleteFunc(f.failCountChanges(t, node, since), isDeletion)
+	if len(lines) != 1 || !strings.Contains(lines[0], "(unset) -> 1") {
 		t.Errorf("Pacemaker did not count exactly one failure of the server on %s: %q", node, lines)
 	}
 	f.run(t, node, "pcs", "resource", "cleanup")
@@ -186,7 +189,7 @@ func (f *fixture) checkMaintenanceKeepsFloatingIPDeleted(t *testing.T) {
 }
 
 // testEventsWithoutCrmbridge deletes the floating IP while crmbridge runs. Then it repeats this,
-// and causes failures of its server, while crmbridge is stopped, frozen or killed.
+// and causes failures of two servers, while crmbridge is stopped, frozen or killed.
 func testEventsWithoutCrmbridge(t *testing.T, f *fixture) {
 	f.installCrmbridge(t)
 	f.setLongMonitorTimeouts(t)
@@ -205,8 +208,9 @@ func testEventsWithoutCrmbridge(t *testing.T, f *fixture) {
 		for _, node := range lab.NodeNames() {
 			f.changeNode(t, node, fmt.Sprintf(command, crmbridgeUnit), fmt.Sprintf("systemctl thaw %[1]s; systemctl start %[1]s", crmbridgeUnit))
 		}
-		holder, _ := f.holder(t)
+		holder, others := f.holder(t)
 		f.testDeletedFloatingIP(t, holder)
+		f.testServerFailures(t, others[0])
 		f.testServerFailures(t, holder)
 		f.undoAllChanges(t)
 	}
