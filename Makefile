@@ -188,7 +188,7 @@ bench-failover: deb build ## compare failovers with the heartbeat agents; REPEAT
 	$(BIN)/failover --repeat $(REPEAT) --faults "$(filter-out all,$(FAULTS))" --variants "$(VARIANTS)" $(if $(CONTINUE),--continue) $(if $(PUBLISH),--publish)
 
 .PHONY: bench-waits
-bench-waits: deb build ## measure failovers with one fixed wait changed at a time, an hour; REPEAT=3, FAULTS, VARIANTS, CONTINUE=1, PUBLISH=1
+bench-waits: deb build ## measure failovers with one fixed wait changed at a time, 80 minutes; REPEAT=3, FAULTS, VARIANTS, CONTINUE=1, PUBLISH=1
 	@packaging/preflight lab
 	go build -trimpath -o $(BIN)/ ./tests/bench/failover
 	$(BIN)/failover --waits --repeat $(if $(filter command line environment,$(origin REPEAT)),$(REPEAT),3) --faults "$(filter-out all,$(FAULTS))" --variants "$(VARIANTS)" $(if $(CONTINUE),--continue)
