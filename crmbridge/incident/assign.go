@@ -44,13 +44,6 @@ func (g *grouper) endFailures(e Event) {
 // assign creates one and returns it in unreported. That incident lasts until the failure has ended.
 // Further failures in that time belong to it, too (see includes).
 func (g *grouper) assign(others []Event) (unreported []*group) {
-	for _, one := range g.groups {
-		for i, c := range one.causesInCIB {
-			if c.kind == NodeLost {
-				one.causesInCIB[i].silence = tokenSilence(others, c.event)
-			}
-		}
-	}
 	for i, e := range others {
 		f, isFailure := g.failures[e]
 		if !isFailure {
@@ -73,18 +66,6 @@ func (g *grouper) assign(others []Event) (unreported []*group) {
 		}
 	}
 	return unreported
-}
-
-// tokenSilence returns how long before the loss of a node Corosync's token had stopped; 0 if no event
-// reports this. With long timeouts, the first signs of the loss are many seconds old.
-func tokenSilence(events []Event, loss Event) time.Duration {
-	for _, e := range slices.Backward(events) {
-		since := loss.At.Wall.Sub(e.At.Wall) + e.Silence
-		if e.Kind == TokenLost && !e.At.Wall.After(loss.At.Wall) && since < lossFactor*e.Silence {
-			return since
-		}
-	}
-	return 0
 }
 
 // findReconnection returns the first of the later events in which Corosync regains the link, the node
@@ -181,53 +162,92 @@ func isDown(end Event, at time.Time) bool { return end.Kind == "" || !end.At.Wal
 // incidentOf returns the incident that e, an event of another source than the CIB, belongs to; nil
 // if there is none. If e is a failure, f describes it; otherwise f has at most the event that ended e.
 //
-//   - The failure of a resource belongs to the incident in which Pacemaker detected it. During an
-//     operation, the agent can also handle a failure itself; then it is like any other event.
-//   - Any other event belongs to the last incident that began before it, if that incident had not
-//     ended yet.
-//   - An event can also be an early sign of a failure that the CIB reports later (hasSign). Then it
-//     belongs to the incident of that failure, unless the last event of the earlier incident is
-//     nearer.
+// The failure of a resource belongs to the incident in which Pacemaker detected it. Any other event
+// belongs to the previous incident or to the next failure, whichever is nearer.
 func (g *grouper) incidentOf(e Event, f failure) *group {
-	if f.resource != "" {
-		i := instance{f.resource, e.Node}
-		if owner := g.detectingIncident(e, f); owner != nil || !f.state.pending[i] || !f.state.isManaged(i) {
+	if i := (instance{f.resource, e.Node}); f.resource != "" {
+		owner := g.detectingIncident(e, f)
+		isRepairedByAgent := f.state.pending[i] && f.state.isManaged(i) // during its operation
+		if owner != nil || !isRepairedByAgent {
 			return owner
 		}
 	}
-	var before, next *group
-	var untilFailure time.Duration
+	previous, since := g.previousIncident(e)
+	next, until := g.nextFailure(e, f.end)
+	if previous == nil || next != nil && until < since {
+		return next
+	}
+	return previous
+}
+
+// previousIncident returns the last incident that began before e, and the time from its last cause
+// until e. It returns nil if that incident had ended too long before e.
+func (g *grouper) previousIncident(e Event) (previous *group, since time.Duration) {
+	for _, one := range slices.Backward(g.groups) {
+		if one.isIncident() && !one.root.At.Wall.After(e.At.Wall) {
+			if since = e.At.Wall.Sub(one.last); one.open || since <= e.trailingWindow() {
+				return one, since
+			}
+			break
+		}
+	}
+	return nil, 0
+}
+
+// nextFailure returns the first incident with a cause of which e is an early sign, and the time from e
+// until that cause; nil if there is none. end is the event that ended e, or the zero Event.
+func (g *grouper) nextFailure(e, end Event) (next *group, until time.Duration) {
 	for _, one := range g.groups {
-		if !one.isIncident() { // nothing follows from it
-			continue
-		}
-		if !one.root.At.Wall.After(e.At.Wall) {
-			before = one
-		}
-		i := slices.IndexFunc(one.causesInCIB, func(r eventCause) bool { return r.hasSign(e, f.end) })
-		if next == nil && i >= 0 {
-			next, untilFailure = one, one.causesInCIB[i].event.At.Wall.Sub(e.At.Wall)
+		for _, c := range one.causesInCIB {
+			until = c.event.At.Wall.Sub(e.At.Wall)
+			if until >= 0 && until < e.leadingWindow(c) && !c.isAfter(end) && one.isIncident() {
+				return one, until
+			}
 		}
 	}
-	if before == nil {
-		return next
+	return nil, 0
+}
+
+// trailingWindow returns how long after the end of an incident an event still belongs to it.
+func (e Event) trailingWindow() time.Duration {
+	switch e.Kind {
+	case TokenLost:
+		return 0 // it never follows from an incident
+	case PeerConnected, ViewChanged:
+		return arbitratorJoinTime
+	default:
+		return clockSlack
 	}
-	sinceLast := e.At.Wall.Sub(before.last)
-	switch {
-	case next != nil && untilFailure < sinceLast:
-		return next
-	case next != nil && e.Kind == TokenLost && sinceLast > 0: // long timeouts delay the loss
-		return next
-	case before.open || sinceLast <= clockSlack:
-		return before
-	case next == nil && (e.Kind == PeerConnected || e.Kind == ViewChanged) && sinceLast <= arbitratorJoinTime:
-		return before
-	}
-	return next
 }
 
 // arbitratorJoinTime is how long after the stop of a server the arbitrator of its node joins, at most.
 const arbitratorJoinTime = 10 * time.Second
+
+// leadingWindow returns how long before the CIB reports the cause c an event can be a sign of c; 0 if
+// it is no sign.
+func (e Event) leadingWindow(c eventCause) time.Duration {
+	if e.Kind == TransitionBegun && c.isPartOf(e.Transition) {
+		return maxReaction
+	}
+	if !c.isDetection() {
+		return 0
+	}
+	switch e.Kind {
+	case PeerSuspected, ViewChanged, ProbeBad: // they do not name the node that has failed
+		return maxReaction
+	case TokenLost:
+		return max(clockSlack, lossFactor*e.Silence)
+	case QuorumLost, NodeLeft, LinkDown, FencingRequested, FencingEnded, LastWrite:
+		if e.Node == c.event.Node {
+			return maxReaction
+		}
+		return clockSlack
+	case DiskFull, UnitStopping:
+		return clockSlack
+	default:
+		return 0
+	}
+}
 
 // detectingIncident returns the incident in which Pacemaker detected the failure e of a resource,
 // or stopped the resource; nil if there is none. If there are several, the nearest one in time
@@ -266,37 +286,10 @@ func (c eventCause) isAbout(node, resource string) bool {
 	return c.event.Node == node && (of == "" || of == resource)
 }
 
-// hasSign reports whether the event e, from another source than the CIB, is an early sign of the
-// cause c. For a failure this is, for example, the loss of Corosync's token shortly before. If
-// Pacemaker acted for an unknown reason (ClusterDecision), it is the start of that transition. If e
-// is a failure or a loss in Corosync that has ended, end is the event that ended it, otherwise the
-// zero Event: a cause that the CIB reported more than clockSlack after end is another failure.
-func (c eventCause) hasSign(e, end Event) bool {
-	limit, late := max(clockSlack, c.silence), c.event.At.Wall.Sub(e.At.Wall)
-	switch e.Kind {
-	case TransitionBegun: // each DC numbers its transitions from 0, so the number alone is not enough
-		isSame := c.event.Op.Key != "" && c.event.Op.Transition == e.Transition.Number
-		return c.kind == ClusterDecision && isSame && late >= 0 && late <= maxReaction
-	case DiskFull: // the agent notices a full disk within clockSlack
-	case UnitStopping:
-		if e.Node != c.event.Node {
-			return false
-		}
-	case TokenLost: // its node is the observer, not the node that has failed
-	case ProbeBad:
-		limit = maxReaction
-	case PeerSuspected, ViewChanged:
-		if c.event.Kind != NodeChanged { // a monitor detects late what the other servers have noticed
-			limit = maxReaction
-		}
-	case QuorumLost, NodeLeft, LinkDown, FencingRequested, FencingEnded, LastWrite:
-		if e.Node == c.event.Node {
-			limit = maxReaction
-		}
-	default:
-		return false
-	}
-	return c.isDetection() && late >= 0 && late <= limit && !c.isAfter(end)
+// isPartOf reports whether the cause is a successful operation of a transition with this number. Each
+// DC numbers its transitions from 0.
+func (c eventCause) isPartOf(t Transition) bool {
+	return c.kind == ClusterDecision && c.event.Op.Key != "" && c.event.Op.Transition == t.Number
 }
 
 // isAfter reports whether the CIB reported this cause more than clockSlack after an event. It is
