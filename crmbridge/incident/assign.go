@@ -250,28 +250,34 @@ func (e Event) leadingWindow(c eventCause) time.Duration {
 }
 
 // detectingIncident returns the incident in which Pacemaker detected the failure e of a resource,
-// or stopped the resource; nil if there is none. If there are several, the nearest one in time
-// counts. The result is nil if the resource was not managed, for example during maintenance: then
-// Pacemaker did not react.
+// or stopped the resource; nil if there is none. If there are several, the nearest one in time counts.
 func (g *grouper) detectingIncident(e Event, f failure) (owner *group) {
-	if !f.state.isManaged(instance{f.resource, e.Node}) {
-		return nil
-	}
 	nearest := maxReaction + 1
 	for _, one := range g.groups {
 		isStopped := one.stoppedByPacemaker(e, f.resource)
-		slack := maxEstimateError // the time at which a server hung is an estimate
-		if isStopped {
-			slack = clockSlack // the CIB reports the start of the stop, too
-		}
 		for _, c := range one.causesInCIB {
-			isReport := (isStopped || c.isDetection()) && c.isAbout(e.Node, f.resource) && !c.isAfter(f.end)
-			if late := c.event.At.Wall.Sub(e.At.Wall); isReport && late >= -slack && late.Abs() < nearest {
-				owner, nearest = one, late.Abs()
+			if distance := c.event.At.Wall.Sub(e.At.Wall).Abs(); distance < nearest && c.isReportOf(e, f, isStopped) {
+				owner, nearest = one, distance
 			}
 		}
 	}
 	return owner
+}
+
+// isReportOf reports whether the cause is Pacemaker's report of the failure e of a resource, which f describes.
+// isStopped means that Pacemaker stopped the resource at the time of e.
+func (c eventCause) isReportOf(e Event, f failure, isStopped bool) bool {
+	late := c.event.At.Wall.Sub(e.At.Wall)
+	switch {
+	case c.kind == NodeLost && e.Change.Value == connected && late.Abs() <= clockSlack:
+		return true // the server lost its peers with this node, also during maintenance
+	case !f.state.isManaged(instance{f.resource, e.Node}), !c.isAbout(e.Node, f.resource), c.isAfter(f.end):
+		return false
+	case isStopped:
+		return late >= -clockSlack // the CIB reports the start of the stop, too
+	default:
+		return c.isDetection() && late >= -maxEstimateError // the time at which a server hung is an estimate
+	}
 }
 
 // isDetection reports whether Pacemaker detected a failure, for example a failed operation or a

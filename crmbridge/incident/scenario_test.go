@@ -25,12 +25,13 @@ import (
 // all-off" the observer is the first node that starts.
 //
 // The observer is db2. An event that another node observes has the name of that node, as in "0.000
-// @db1 died db1". Every observer receives the events of the CIB, and the expected record is the
-// merged one. After "0.000 off db1", the observer db1 receives nothing until "9.000 on db1".
+// @db1 died db1". Every observer receives the events of the CIB that have no such name, and the
+// expected record is the merged one. After "0.000 off db1", the observer db1 receives nothing until "9.000 on db1".
 type scenario struct {
 	title  string
 	events []Event
 	power  []powerChange
+	local  []Event // of the CIB, but only in the partition of their observer
 }
 
 // powerChange is a time at which an observer loses its power, or has it again.
@@ -151,6 +152,9 @@ func readScenarios(t *testing.T, file string, each func(lines []string, s scenar
 			step += e.Clock.Stepped
 			e.At.Wall, e.Seen.Wall = e.At.Wall.Add(step), e.Seen.Wall.Add(step)
 			s.events = append(s.events, e)
+			if strings.Contains(line, " @") {
+				s.local = append(s.local, e)
+			}
 		}
 		lines = append(lines, line)
 	}
@@ -173,7 +177,8 @@ func recordsOf(s scenario) []Record {
 	for _, observer := range observers {
 		var received []Event
 		for _, e := range s.events {
-			if (e.Source == FromCIB || e.Observer == observer) && s.hasPower(observer, e.At.Wall) {
+			isShared := e.Source == FromCIB && !slices.Contains(s.local, e)
+			if (isShared || e.Observer == observer) && s.hasPower(observer, e.At.Wall) {
 				e.Observer = observer
 				received = append(received, e)
 			}
