@@ -66,6 +66,13 @@ func (f Fact) isNodeLoss() bool { return f.Source == FromCIB && f.Abrupt && !f.L
 // resources.
 func (f Fact) isReturn() bool { return f.Yes && f.Late }
 
+// isFromState reports whether the fact only repeats from Pacemaker's state that a resource runs.
+func (f Fact) isFromState() bool { return f.isReturn() || f.Yes && f.Assumed }
+
+// isUndetectedFailure reports whether the fact is a failure that the CIB has not reported, so that
+// Pacemaker has not repaired it.
+func (f Fact) isUndetectedFailure() bool { return !f.Yes && f.Source != FromCIB && !f.At.IsZero() }
+
 // compareFacts compares facts by time. If two facts of one moment contradict each other, the one that
 // states yes comes last, so it counts. The other fields are only compared to get the same order on
 // every node.

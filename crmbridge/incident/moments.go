@@ -24,9 +24,6 @@ const (
 	// maxExitDelay is the longest time from the death of a process until systemd reports its end.
 	// The kernel first frees the memory of the process.
 	maxExitDelay = 100 * time.Millisecond
-	// maxShortLoss is how long a node may be lost without an interruption for clients, if no other
-	// server excluded its server.
-	maxShortLoss = 2 * time.Second
 	// shortestHandOver is how long the old node of a hand-over at least accepts new connections, unless
 	// its server fails or becomes unfit. ocf:holdfast:IPaddr2 has the same constant.
 	shortestHandOver = time.Second
@@ -72,43 +69,51 @@ func viewChanges(views, servers timeline) (exclusions, admissions []viewChange) 
 	return exclusions, admissions
 }
 
-// addCorrected adds a fact to the timeline t of its subject and node, after correcting its time,
-// and returns the timeline. It leaves out an assumed fact that contradicts a failure that the CIB
-// has not reported. The return of a node can remove its short loss instead (addReturn), and is
-// removed if the next fact refutes it.
-func (r factLog) addCorrected(t timeline, f Fact) timeline {
-	previous, _ := t.at(f.At)
+// correct returns the timeline that follows from the reports about one server or floating IP on one
+// node. reports must be sorted by time.
+func (r factLog) correct(reports timeline) (t timeline) {
+	for i, f := range reports {
+		previous, _ := t.at(f.At)
+		switch {
+		case f.Assumed && previous.isUndetectedFailure(), r.isRefuted(f, reports[i+1:]):
+		case f.isReturn():
+			t = r.addReturn(t, f)
+		case f.Yes:
+			t = append(t, f)
+		default:
+			t = append(t, r.correctEnd(f, previous))
+		}
+	}
+	return t
+}
+
+// correctEnd corrects the time of f, which states that a server or floating IP has stopped working.
+// previous is the fact before f about it. DESIGN.md has these cases as a table.
+func (r factLog) correctEnd(f, previous Fact) Fact {
 	switch {
-	case f.Assumed && !previous.Yes && previous.Source != FromCIB && !previous.At.IsZero():
-		return t // the CIB has not reported the failure, so Pacemaker has not repaired it
-	case f.Assumed && f.Yes && previous.isReturn():
-		return t // only a probe shows whether a node has returned with its resources
-	case f.isReturn():
-		return r.addReturn(t, f, previous)
-	case f.Yes:
-	case len(t) > 0 && r.repeatsLoss(f, t[len(t)-1]):
-		return t[:len(t)-1] // the first loss continues
-	case len(t) > 0 && r.refutesReturn(f, t[len(t)-1]):
-		t = t[:len(t)-1]
 	case f.Subject == SubjectAddress && f.Source == FromJournal:
-		f = r.correctTotalLoss(f)
-	case previous.isNodeLoss() && f.isNodeLoss():
-		return t // the CIB repeats the loss before a return; addReturn would take it for a short loss
+		return r.correctTotalLoss(f)
 	case !previous.Yes:
 		f.Abrupt = false // it was already down
-	case f.Source == FromSystemd && f.Abrupt:
-		// The server died between its last write and this time.
-		if last, wrote := r.bySubject[SubjectWrote].ofNode(f.Node).at(f.At); wrote {
-			f.At, f.Basis = f.At.Add(-min(f.At.Sub(last.At), maxExitDelay)/2), Logged
-		}
+	case f.Abrupt && f.Source == FromSystemd:
+		return r.correctDeath(f)
 	case f.Abrupt:
-		f = r.correctLoss(f, previous)
+		return r.correctLoss(f, previous)
 	case f.Late:
-		f = r.correctFailure(f, previous)
+		return r.correctFailure(f, previous)
 	case f.Subject == SubjectAddress:
-		f = r.correctStop(f, previous)
+		return r.correctStop(f, previous)
 	}
-	return append(t, f)
+	return f
+}
+
+// correctDeath corrects the time of f, the end of a server's process. The server died between its last
+// write and systemd's report.
+func (r factLog) correctDeath(f Fact) Fact {
+	if last, wrote := r.bySubject[SubjectWrote].ofNode(f.Node).at(f.At); wrote {
+		f.At, f.Basis = f.At.Add(-min(f.At.Sub(last.At), maxExitDelay)/2), Logged
+	}
+	return f
 }
 
 // correctHandOver corrects the time of f if it is the removal of a floating IP with a hand-over, or the
@@ -142,26 +147,6 @@ func (r factLog) correctStop(f, previous Fact) Fact {
 		}
 	}
 	return f
-}
-
-// refutesReturn reports whether f shows that a node did not return with a running resource, as the fact
-// before states. The CIB then reports the resource as stopped, without a failure or the start of a
-// stop: the node has rebooted, or has stopped the resource while it had no quorum.
-func (r factLog) refutesReturn(f, before Fact) bool {
-	isStopped := f.Source == FromCIB && !f.Late && !f.Abrupt
-	isStop := func(o Fact) bool { return o.Pending && o.At.After(before.At) && !o.At.After(f.At) }
-	return before.isReturn() && isStopped && !slices.ContainsFunc(r.bySubject[f.Subject].ofNode(f.Node), isStop)
-}
-
-// repeatsLoss reports whether the CIB reports the loss f of a node just after its return, the fact
-// before, although Corosync has not lost it again. The node is still joining, and f is its old state.
-func (r factLog) repeatsLoss(f, before Fact) bool {
-	late := f.At.Sub(before.At)
-	if !before.isReturn() || !f.isNodeLoss() || late < 0 || late > clockSlack {
-		return false
-	}
-	_, isLostAgain := r.tokenStop(f.Node, before.At, f.At.Add(maxEstimateError))
-	return !isLostAgain
 }
 
 // correctTotalLoss corrects the time of f, the loss of all nodes. Each node reports the time of its own
@@ -265,37 +250,4 @@ func (r factLog) tokenStop(node string, after, until time.Time) (stop Fact, foun
 	}
 	// The node has not left the membership, so an old stop of the token had another reason.
 	return stop, found && until.Sub(stop.At) < maxLossDelay
-}
-
-// addReturn adds the fact f that a node returned with its resources, because it was only
-// disconnected. lost is the fact before f. If the other servers had excluded the node's server, the
-// server serves clients again when it is back in their component. Otherwise a short loss is
-// removed, because clients did not notice it. The return of a node that is being fenced is left out.
-func (r factLog) addReturn(t timeline, f, lost Fact) timeline {
-	if lost.Yes || r.bySubject[SubjectFencing].ofNode(f.Node).states(true, f.At) {
-		return t
-	}
-	for _, view := range r.exclusions {
-		if view.At.After(lost.At) && !view.At.After(f.At) {
-			return r.addRejoined(t, f, view)
-		}
-	}
-	if len(t) > 0 && f.At.Sub(lost.At) <= max(maxShortLoss, lossFactor*lost.Silence) {
-		return t[:len(t)-1]
-	}
-	return append(t, f)
-}
-
-// addRejoined adds the fact f, but not before the excluded server was back in the component. If it was
-// not, addRejoined adds nothing.
-func (r factLog) addRejoined(t timeline, f Fact, view viewChange) timeline {
-	for _, v := range r.bySubject[SubjectView].ofNode(view.Node) {
-		if v.At.After(view.At) && v.Members > view.Members {
-			if v.At.After(f.At) {
-				f.At, f.Basis, f.How = v.At, v.Basis, v.How
-			}
-			return append(t, f)
-		}
-	}
-	return t
 }

@@ -200,7 +200,10 @@ func (r factLog) timelines(subject Subject) map[string]timeline {
 	slices.SortStableFunc(facts, compareFacts)
 	nodes := map[string]timeline{}
 	for _, f := range facts {
-		nodes[f.Node] = r.addCorrected(nodes[f.Node], f)
+		nodes[f.Node] = append(nodes[f.Node], f)
+	}
+	for node, reports := range nodes {
+		nodes[node] = r.correct(reports)
 	}
 	return nodes
 }
