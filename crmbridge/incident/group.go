@@ -110,7 +110,7 @@ func (g *grouper) close() {
 // continues the current incident or starts a new one.
 func (g *grouper) add(e Event) {
 	cause := g.state.causeOf(e)
-	if cause.kind != "" && g.startsIncident(cause) {
+	if cause.kind != "" && (g.current == nil || !g.continuesIncident(cause)) {
 		if g.current != nil {
 			g.current.after = g.state.clone()
 		}
@@ -153,25 +153,32 @@ func (c eventCause) makesIncident() bool {
 	}
 }
 
-// startsIncident reports whether a cause starts a new incident, instead of being a part of the
-// current one.
-func (g *grouper) startsIncident(cause eventCause) bool {
-	if g.current == nil {
-		return true
-	}
+// continuesIncident reports whether a cause is a part of the current incident, instead of starting a
+// new one. DESIGN.md has these cases as a table.
+func (g *grouper) continuesIncident(cause eventCause) bool {
 	since := cause.event.At.Wall.Sub(g.current.last)
 	switch {
+	case g.current.open:
+		return cause.kind == ClusterDecision || since <= quietTime || g.state.isRecovering(cause)
 	case cause.kind == ClusterDecision:
-		return !g.current.open && since > maxReaction
-	case !g.current.open:
-		flaps := cause.kind.Failure() && cause.event.Node == g.current.root.Node
-		previous := g.current.causesInCIB[len(g.current.causesInCIB)-1]
-		isSameLoss := cause.kind == NodeLost && previous.kind == NodeLost // the CIB reports one node after another
-		return !flaps && !isSameLoss || since > clockSlack
+		return since <= maxReaction
+	default:
+		return since <= clockSlack && g.current.isRepeatedBy(cause)
 	}
-	// The incident waits for this node, or for this server, which its agent has reported as unfit.
-	isAwaited := g.state.isWaitingFor(cause.event.Node) || g.state.unfit[instance{cause.resource, cause.event.Node}]
-	return since > quietTime && g.state.isUpOrDisabled() && !g.state.isChanging() && !isAwaited
+}
+
+// isRecovering reports whether Pacemaker was still at work when it reported a cause: the service is down,
+// an operation is pending, or Pacemaker waits for the node or the unfit server that the cause concerns.
+func (c *cluster) isRecovering(cause eventCause) bool {
+	node := cause.event.Node
+	return !c.isUpOrDisabled() || c.isChanging() || c.isWaitingFor(node) || c.unfit[instance{cause.resource, node}]
+}
+
+// isRepeatedBy reports whether a cause repeats a failure of the incident: the same node fails again, as with a
+// link that flaps, or the CIB reports the nodes of a lost partition one after another.
+func (g *group) isRepeatedBy(cause eventCause) bool {
+	isSameNode := g.kind.Failure() && cause.kind.Failure() && cause.event.Node == g.root.Node
+	return isSameNode || cause.kind == NodeLost && g.causesInCIB[len(g.causesInCIB)-1].kind == NodeLost
 }
 
 // lastEventTime returns the time of the newest event.

@@ -51,7 +51,7 @@ func TestGroupEvents(t *testing.T) {
 		{"the same happens while the node shuts down", []string{
 			"0.000 shutdown db3", "0.100 begun galera stop db3", "0.500 ended galera stop db3",
 			"1.000 no-controller db3", "1.100 fence db3", "30.000 fenced db3", "30.050 left db3", "30.100 lost db3", "30.150 down db3",
-		}, []string{"node-stop db3, unplanned"}},
+		}, []string{"node-stop db3, planned", "node-lost db3, unplanned"}},
 		{"while a lost node cannot be fenced, another one returns from a shutdown", []string{
 			"-10.000 member db4", "-10.000 member db5", "0.000 shutdown db4", "0.500 offline db4", "0.600 down db4",
 			"60.050 lost db5", "60.100 fence db5", "65.000 fence-failed db5", "300.000 joining db4", "302.000 member db4",

@@ -312,12 +312,12 @@ func TestDisconnectedAgain(t *testing.T) {
 // TestMergeIgnoresDisconnectedNode: a node that is cut off right after an incident can add the loss
 // of its peers to that incident, although they have finished it.
 func TestMergeIgnoresDisconnectedNode(t *testing.T) {
-	incident := []string{"0.000 unstandby db1", "0.100 begun galera promote db1", "3.000 ended galera promote db1"}
+	incident := []string{"0.000 failed galera monitor db3 7", "0.100 begun galera promote db3", "3.000 ended galera promote db3"}
 	events := eventsOf(t, incident...)
 	for i := range events {
 		events[i].Observer = "db3"
 	}
-	cutOff := eventsOf(t, append(incident, "3.900 left db1", "3.901 quorum- db2", "4.000 lost db1")...)
+	cutOff := eventsOf(t, append(incident, "3.900 left db1", "3.901 quorum- db2", "4.000 lost db3", "4.000 lost db1")...)
 	merged := Merge(append(track(events), track(cutOff)...))
 	if len(merged) != 1 || len(merged[0].Interruptions) > 0 {
 		t.Errorf("got %d records, the first with the interruptions %v; want one without any", len(merged), merged[0].Interruptions)
