@@ -44,6 +44,13 @@ func (g *grouper) endFailures(e Event) {
 // assign creates one and returns it in unreported. That incident lasts until the failure has ended.
 // Further failures in that time belong to it, too (see includes).
 func (g *grouper) assign(others []Event) (unreported []*group) {
+	for _, one := range g.groups {
+		for i, c := range one.causesInCIB {
+			if c.kind == NodeLost {
+				one.causesInCIB[i].silence = tokenSilence(others, c.event)
+			}
+		}
+	}
 	for i, e := range others {
 		f, isFailure := g.failures[e]
 		if !isFailure {
@@ -66,6 +73,18 @@ func (g *grouper) assign(others []Event) (unreported []*group) {
 		}
 	}
 	return unreported
+}
+
+// tokenSilence returns how long before the loss of a node Corosync's token had stopped; 0 if no event
+// reports this. With long timeouts, the first signs of the loss are many seconds old.
+func tokenSilence(events []Event, loss Event) time.Duration {
+	for _, e := range slices.Backward(events) {
+		since := loss.At.Wall.Sub(e.At.Wall) + e.Silence
+		if e.Kind == TokenLost && !e.At.Wall.After(loss.At.Wall) && since < lossFactor*e.Silence {
+			return since
+		}
+	}
+	return 0
 }
 
 // findReconnection returns the first of the later events in which Corosync regains the link, the node
@@ -162,41 +181,49 @@ func isDown(end Event, at time.Time) bool { return end.Kind == "" || !end.At.Wal
 // incidentOf returns the incident that e, an event of another source than the CIB, belongs to; nil
 // if there is none. If e is a failure, f describes it; otherwise f has at most the event that ended e.
 //
-// The failure of a resource belongs to the incident in which Pacemaker detected it. Any other event
-// belongs to the previous incident or to the next failure, whichever is nearer.
+// The failure of a resource belongs to the incident in which Pacemaker detected it. During an operation, the
+// agent can also repair it; then it is like any other event, which belongs to the nearer incident.
 func (g *grouper) incidentOf(e Event, f failure) *group {
 	if i := (instance{f.resource, e.Node}); f.resource != "" {
-		owner := g.detectingIncident(e, f)
-		isRepairedByAgent := f.state.pending[i] && f.state.isManaged(i) // during its operation
-		if owner != nil || !isRepairedByAgent {
+		isInOperation := f.state.pending[i] && f.state.isManaged(i)
+		if owner := g.detectingIncident(e, f); owner != nil || !isInOperation {
 			return owner
 		}
 	}
-	previous, since := g.previousIncident(e)
-	next, until := g.nextFailure(e, f.end)
-	if previous == nil || next != nil && until < since {
+	previous := g.previousIncident(e)
+	next, until := g.incidentOfSign(e, f.end)
+	if previous == nil {
 		return next
 	}
-	return previous
+	since := e.At.Wall.Sub(previous.last)
+	if e.Kind == TokenLost {
+		until = 0 // the node is already lost; long timeouts only delay the report
+	}
+	switch isRecent := previous.open || since <= clockSlack; {
+	case next != nil && (!isRecent || until < since):
+		return next
+	case isRecent, (e.Kind == PeerConnected || e.Kind == ViewChanged) && since <= arbitratorJoinTime:
+		return previous
+	}
+	return nil
 }
 
-// previousIncident returns the last incident that began before e, and the time from its last cause
-// until e. It returns nil if that incident had ended too long before e.
-func (g *grouper) previousIncident(e Event) (previous *group, since time.Duration) {
+// arbitratorJoinTime is how long after the stop of a server the arbitrator of its node joins, at most.
+const arbitratorJoinTime = 10 * time.Second
+
+// previousIncident returns the last incident that began before e; nil if there is none.
+func (g *grouper) previousIncident(e Event) *group {
 	for _, one := range slices.Backward(g.groups) {
 		if one.isIncident() && !one.root.At.Wall.After(e.At.Wall) {
-			if since = e.At.Wall.Sub(one.last); one.open || since <= e.trailingWindow() {
-				return one, since
-			}
-			break
+			return one
 		}
 	}
-	return nil, 0
+	return nil
 }
 
-// nextFailure returns the first incident with a cause of which e is an early sign, and the time from e
+// incidentOfSign returns the first incident with a cause of which e is an early sign, and the time from e
 // until that cause; nil if there is none. end is the event that ended e, or the zero Event.
-func (g *grouper) nextFailure(e, end Event) (next *group, until time.Duration) {
+func (g *grouper) incidentOfSign(e, end Event) (next *group, until time.Duration) {
 	for _, one := range g.groups {
 		for _, c := range one.causesInCIB {
 			until = c.event.At.Wall.Sub(e.At.Wall)
@@ -208,45 +235,36 @@ func (g *grouper) nextFailure(e, end Event) (next *group, until time.Duration) {
 	return nil, 0
 }
 
-// trailingWindow returns how long after the end of an incident an event still belongs to it.
-func (e Event) trailingWindow() time.Duration {
-	switch e.Kind {
-	case TokenLost:
-		return 0 // it never follows from an incident
-	case PeerConnected, ViewChanged:
-		return arbitratorJoinTime
-	default:
-		return clockSlack
-	}
-}
-
-// arbitratorJoinTime is how long after the stop of a server the arbitrator of its node joins, at most.
-const arbitratorJoinTime = 10 * time.Second
-
 // leadingWindow returns how long before the CIB reports the cause c an event can be a sign of c; 0 if
 // it is no sign.
 func (e Event) leadingWindow(c eventCause) time.Duration {
 	if e.Kind == TransitionBegun && c.isPartOf(e.Transition) {
-		return maxReaction
+		return maxReaction // not longer, because each DC numbers its transitions from 0
 	}
 	if !c.isDetection() {
 		return 0
 	}
+	isSameNode := e.Node == c.event.Node
 	switch e.Kind {
-	case PeerSuspected, ViewChanged, ProbeBad: // they do not name the node that has failed
+	case ProbeBad:
 		return maxReaction
-	case TokenLost:
-		return max(clockSlack, lossFactor*e.Silence)
-	case QuorumLost, NodeLeft, LinkDown, FencingRequested, FencingEnded, LastWrite:
-		if e.Node == c.event.Node {
+	case PeerSuspected, ViewChanged:
+		if c.event.Kind != NodeChanged { // a monitor detects late what the other servers have noticed
 			return maxReaction
 		}
-		return clockSlack
-	case DiskFull, UnitStopping:
-		return clockSlack
+	case QuorumLost, NodeLeft, LinkDown, FencingRequested, FencingEnded, LastWrite:
+		if isSameNode {
+			return maxReaction
+		}
+	case UnitStopping:
+		if !isSameNode {
+			return 0
+		}
+	case TokenLost, DiskFull:
 	default:
 		return 0
 	}
+	return max(clockSlack, c.silence)
 }
 
 // detectingIncident returns the incident in which Pacemaker detected the failure e of a resource,
@@ -269,7 +287,7 @@ func (g *grouper) detectingIncident(e Event, f failure) (owner *group) {
 func (c eventCause) isReportOf(e Event, f failure, isStopped bool) bool {
 	late := c.event.At.Wall.Sub(e.At.Wall)
 	switch {
-	case c.kind == NodeLost && e.Change.Value == connected && late.Abs() <= clockSlack:
+	case c.kind == NodeLost && e.Change.Value == connected && late >= -clockSlack && late <= max(clockSlack, c.silence):
 		return true // the server lost its peers with this node, also during maintenance
 	case !f.state.isManaged(instance{f.resource, e.Node}), !c.isAbout(e.Node, f.resource), c.isAfter(f.end):
 		return false
@@ -292,8 +310,7 @@ func (c eventCause) isAbout(node, resource string) bool {
 	return c.event.Node == node && (of == "" || of == resource)
 }
 
-// isPartOf reports whether the cause is a successful operation of a transition with this number. Each
-// DC numbers its transitions from 0.
+// isPartOf reports whether the cause is a successful operation of a transition with this number.
 func (c eventCause) isPartOf(t Transition) bool {
 	return c.kind == ClusterDecision && c.event.Op.Key != "" && c.event.Op.Transition == t.Number
 }

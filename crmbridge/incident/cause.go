@@ -14,6 +14,7 @@ type eventCause struct {
 	event    Event
 	kind     CauseKind
 	resource string
+	silence  time.Duration // of a lost node: since when Corosync's token had stopped; 0 if unknown
 }
 
 // causeOf returns the cause that an event of the CIB reports. c is the state before the event.

@@ -159,7 +159,7 @@ func (g *grouper) continuesIncident(cause eventCause) bool {
 	since := cause.event.At.Wall.Sub(g.current.last)
 	switch {
 	case g.current.open:
-		return cause.kind == ClusterDecision || since <= quietTime || g.state.isRecovering(cause)
+		return cause.kind == ClusterDecision || since <= quietTime || g.state.isAtWork(cause)
 	case cause.kind == ClusterDecision:
 		return since <= maxReaction
 	default:
@@ -167,9 +167,9 @@ func (g *grouper) continuesIncident(cause eventCause) bool {
 	}
 }
 
-// isRecovering reports whether Pacemaker was still at work when it reported a cause: the service is down,
+// isAtWork reports whether Pacemaker was still at work when it reported a cause: the service is down,
 // an operation is pending, or Pacemaker waits for the node or the unfit server that the cause concerns.
-func (c *cluster) isRecovering(cause eventCause) bool {
+func (c *cluster) isAtWork(cause eventCause) bool {
 	node := cause.event.Node
 	return !c.isUpOrDisabled() || c.isChanging() || c.isWaitingFor(node) || c.unfit[instance{cause.resource, node}]
 }

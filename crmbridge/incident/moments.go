@@ -75,9 +75,10 @@ func (r factLog) correct(reports timeline) (t timeline) {
 	for i, f := range reports {
 		previous, _ := t.at(f.At)
 		switch {
-		case f.Assumed && previous.isUndetectedFailure(), r.isRefuted(f, reports[i+1:]):
+		case f.Assumed && previous.isUndetectedFailure(): // Pacemaker has not repaired it
+		case previous.isNodeLoss() && r.continuesLoss(f, reports[i+1:]):
 		case f.isReturn():
-			t = r.addReturn(t, f)
+			t = r.addReturn(t, f, reports[i+1:])
 		case f.Yes:
 			t = append(t, f)
 		default:

@@ -9,43 +9,21 @@ import (
 // server excluded its server.
 const maxShortLoss = 2 * time.Second
 
-// isRefuted reports whether the next report contradicts f, if f only repeats from Pacemaker's state that
-// a resource runs. The state is outdated if the node has rebooted, or has stopped the resource while it had
-// no quorum. later are the reports about this resource after f.
-func (r factLog) isRefuted(f Fact, later timeline) bool {
-	i := slices.IndexFunc(later, func(o Fact) bool { return !o.isFromState() })
-	if !f.isFromState() || i < 0 || later[i].Yes || later[i].Source != FromCIB || later[i].Late {
-		return false
-	}
-	next := later[i]
-	if next.isNodeLoss() { // the node is still joining, and this is its old state
-		_, isLostAgain := r.tokenStop(f.Node, f.At, next.At.Add(maxEstimateError))
-		return next.At.Sub(f.At) <= clockSlack && !isLostAgain
-	}
-	isStop := func(o Fact) bool { return o.Pending && o.At.After(f.At) && !o.At.After(next.At) }
-	return !slices.ContainsFunc(r.bySubject[f.Subject].ofNode(f.Node), isStop)
-}
-
-// addReturn adds the fact f that a node returned with its resources, because it was only
-// disconnected. If the other servers had excluded the node's server, the server serves clients again
-// when it is back in their component. Otherwise a short loss is removed, because clients did not
-// notice it. The return of a node that is being fenced is left out.
-func (r factLog) addReturn(t timeline, f Fact) timeline {
-	first := len(t) // of the reports of the loss, which the CIB can repeat
-	for first > 0 && !t[first-1].Yes {
-		first--
-	}
-	if first == len(t) || r.bySubject[SubjectFencing].ofNode(f.Node).states(true, f.At) {
+// addReturn adds the fact f that a node returned with its resources, because it was only disconnected. The
+// return only ends the loss of the node, not another failure, and not if the node is being fenced. later are the
+// reports after f.
+func (r factLog) addReturn(t timeline, f Fact, later timeline) timeline {
+	lost, isKnown := t.at(f.At) // a node that was lost before the incident has no facts
+	i := slices.IndexFunc(r.exclusions, func(v viewChange) bool { return v.At.After(lost.At) && !v.At.After(f.At) })
+	switch {
+	case isKnown && !lost.isNodeLoss(), r.bySubject[SubjectFencing].ofNode(f.Node).states(true, f.At):
 		return t
-	}
-	lost := t[first]
-	for _, view := range r.exclusions {
-		if view.At.After(lost.At) && !view.At.After(f.At) {
-			return r.addRejoined(t, f, view)
-		}
-	}
-	if f.At.Sub(lost.At) <= max(maxShortLoss, lossFactor*lost.Silence) {
-		return append(t[:first], slices.DeleteFunc(t[first:], func(o Fact) bool { return o.Source == FromCIB })...)
+	case i < 0 && f.At.Sub(lost.At) <= max(maxShortLoss, lossFactor*lost.Silence):
+		return t[:len(t)-1] // clients did not notice the loss
+	case r.isRefuted(f, later):
+		return t
+	case i >= 0:
+		return r.addRejoined(t, f, r.exclusions[i])
 	}
 	return append(t, f)
 }
@@ -62,4 +40,27 @@ func (r factLog) addRejoined(t timeline, f Fact, view viewChange) timeline {
 		}
 	}
 	return t
+}
+
+// continuesLoss reports whether a resource of a lost node stays down after the next fact f: f repeats the
+// loss, or is from Pacemaker's outdated state. later are the reports after f.
+func (r factLog) continuesLoss(f Fact, later timeline) bool {
+	return f.isNodeLoss() || f.Yes && f.Assumed && r.isRefuted(f, later)
+}
+
+// isRefuted reports whether the first of the later reports that is not from Pacemaker's state shows that a
+// resource did not run at f. The CIB then reports it as stopped, without a failure or the start of a stop: the
+// node has rebooted, or has stopped the resource while it had no quorum.
+func (r factLog) isRefuted(f Fact, later timeline) bool {
+	i := slices.IndexFunc(later, func(o Fact) bool { return !o.isFromState() })
+	if i < 0 || later[i].Yes || later[i].Source != FromCIB || later[i].Late {
+		return false
+	}
+	next := later[i]
+	if next.isNodeLoss() { // the CIB repeats the old state of a node that is still joining
+		_, isLostAgain := r.tokenStop(f.Node, f.At, next.At.Add(maxEstimateError))
+		return next.At.Sub(f.At) <= clockSlack && !isLostAgain
+	}
+	isStop := func(o Fact) bool { return o.Pending && o.At.After(f.At) && !o.At.After(next.At) }
+	return !slices.ContainsFunc(r.bySubject[f.Subject].ofNode(f.Node), isStop)
 }

@@ -31,7 +31,7 @@ type scenario struct {
 	title  string
 	events []Event
 	power  []powerChange
-	local  []Event // of the CIB, but only in the partition of their observer
+	local  []Event // written with @, so that only this observer receives them
 }
 
 // powerChange is a time at which an observer loses its power, or has it again.
