@@ -21,7 +21,7 @@ const (
 	lossFactor = 4
 	// maxEstimateError is the largest difference between two estimates of the same silence.
 	maxEstimateError = 150 * time.Millisecond
-	// maxExitDelay is the longest time from the death of a process until systemd reports its end.
+	// maxExitDelay is the longest usual time from the death of a process until systemd reports its end.
 	// The kernel first frees the memory of the process.
 	maxExitDelay = 100 * time.Millisecond
 	// shortestHandOver is how long the old node of a hand-over at least accepts new connections, unless
@@ -108,11 +108,11 @@ func (r factLog) correctEnd(f, previous Fact) Fact {
 	return f
 }
 
-// correctDeath corrects the time of f, the end of a server's process. The server died between its last
-// write and systemd's report.
+// correctDeath corrects the time of f, the end of a server's process. A busy server writes until
+// it dies, but an idle one wrote long before.
 func (r factLog) correctDeath(f Fact) Fact {
 	if last, wrote := r.bySubject[SubjectWrote].ofNode(f.Node).at(f.At); wrote {
-		f.At, f.Basis = f.At.Add(-min(f.At.Sub(last.At), maxExitDelay)/2), Logged
+		f.At, f.Basis = laterTime(last.At, f.At.Add(-maxExitDelay)), Logged
 	}
 	return f
 }
