@@ -174,10 +174,11 @@ func (c *cluster) isAtWork(cause eventCause) bool {
 	return !c.isUpOrDisabled() || c.isChanging() || c.isWaitingFor(node) || c.unfit[instance{cause.resource, node}]
 }
 
-// isRepeatedBy reports whether a cause repeats a failure of the incident: the same node fails again, as with a
-// link that flaps, or the CIB reports the nodes of a lost partition one after another.
+// isRepeatedBy reports whether a cause repeats a failure: the node whose failure or return began the incident
+// fails again, as with a link that flaps, or the CIB reports the nodes of a lost partition one after another.
 func (g *group) isRepeatedBy(cause eventCause) bool {
-	isSameNode := g.kind.Failure() && cause.kind.Failure() && cause.event.Node == g.root.Node
+	isRequested := !g.kind.Failure() && !g.kind.Neutral()
+	isSameNode := !isRequested && cause.kind.Failure() && cause.event.Node == g.root.Node
 	return isSameNode || cause.kind == NodeLost && g.causesInCIB[len(g.causesInCIB)-1].kind == NodeLost
 }
 
