@@ -1,6 +1,7 @@
 package incident
 
 import (
+	"cmp"
 	"slices"
 	"time"
 )
@@ -186,7 +187,7 @@ func isDown(end Event, at time.Time) bool { return end.Kind == "" || !end.At.Wal
 func (g *grouper) incidentOf(e Event, f failure) *group {
 	if i := (instance{f.resource, e.Node}); f.resource != "" {
 		isInOperation := f.state.pending[i] && f.state.isManaged(i)
-		if owner := g.detectingIncident(e, f); owner != nil || !isInOperation {
+		if owner := cmp.Or(g.detectingIncident(e, f), g.disconnectingIncident(e)); owner != nil || !isInOperation {
 			return owner
 		}
 	}
@@ -282,13 +283,26 @@ func (g *grouper) detectingIncident(e Event, f failure) (owner *group) {
 	return owner
 }
 
+// disconnectingIncident returns the incident in which a node was lost when a server lost its peers, if e
+// reports that; otherwise nil. During maintenance, no operation detects this failure.
+func (g *grouper) disconnectingIncident(e Event) *group {
+	isLoss := func(c eventCause) bool {
+		late := c.event.At.Wall.Sub(e.At.Wall)
+		return c.kind == NodeLost && late >= -clockSlack && late <= max(clockSlack, c.silence)
+	}
+	for _, one := range g.groups {
+		if e.Change.Value == connected && slices.ContainsFunc(one.causesInCIB, isLoss) {
+			return one
+		}
+	}
+	return nil
+}
+
 // isReportOf reports whether the cause is Pacemaker's report of the failure e of a resource, which f describes.
 // isStopped means that Pacemaker stopped the resource at the time of e.
 func (c eventCause) isReportOf(e Event, f failure, isStopped bool) bool {
 	late := c.event.At.Wall.Sub(e.At.Wall)
 	switch {
-	case c.kind == NodeLost && e.Change.Value == connected && late >= -clockSlack && late <= max(clockSlack, c.silence):
-		return true // the server lost its peers with this node, also during maintenance
 	case !f.state.isManaged(instance{f.resource, e.Node}), !c.isAbout(e.Node, f.resource), c.isAfter(f.end):
 		return false
 	case isStopped:
