@@ -1,7 +1,6 @@
 package incident
 
 import (
-	"cmp"
 	"slices"
 	"time"
 )
@@ -186,8 +185,11 @@ func isDown(end Event, at time.Time) bool { return end.Kind == "" || !end.At.Wal
 // agent can also repair it; then it is like any other event, which belongs to the nearer incident.
 func (g *grouper) incidentOf(e Event, f failure) *group {
 	if i := (instance{f.resource, e.Node}); f.resource != "" {
-		isInOperation := f.state.pending[i] && f.state.isManaged(i)
-		if owner := cmp.Or(g.detectingIncident(e, f), g.disconnectingIncident(e)); owner != nil || !isInOperation {
+		owner := g.detectingIncident(e, f)
+		if owner == nil && e.Change.Value == connected {
+			owner = g.disconnectingIncident(e)
+		}
+		if isInOperation := f.state.pending[i] && f.state.isManaged(i); owner != nil || !isInOperation {
 			return owner
 		}
 	}
@@ -271,6 +273,9 @@ func (e Event) leadingWindow(c eventCause) time.Duration {
 // detectingIncident returns the incident in which Pacemaker detected the failure e of a resource,
 // or stopped the resource; nil if there is none. If there are several, the nearest one in time counts.
 func (g *grouper) detectingIncident(e Event, f failure) (owner *group) {
+	if !f.state.isManaged(instance{f.resource, e.Node}) {
+		return nil
+	}
 	nearest := maxReaction + 1
 	for _, one := range g.groups {
 		isStopped := one.stoppedByPacemaker(e, f.resource)
@@ -283,15 +288,15 @@ func (g *grouper) detectingIncident(e Event, f failure) (owner *group) {
 	return owner
 }
 
-// disconnectingIncident returns the incident in which a node was lost when a server lost its peers, if e
-// reports that; otherwise nil. During maintenance, no operation detects this failure.
+// disconnectingIncident returns the incident in which a node was lost when a server lost its peers, which e
+// reports; nil if there is none. During maintenance, no operation detects this failure.
 func (g *grouper) disconnectingIncident(e Event) *group {
 	isLoss := func(c eventCause) bool {
 		late := c.event.At.Wall.Sub(e.At.Wall)
 		return c.kind == NodeLost && late >= -clockSlack && late <= max(clockSlack, c.silence)
 	}
 	for _, one := range g.groups {
-		if e.Change.Value == connected && slices.ContainsFunc(one.causesInCIB, isLoss) {
+		if slices.ContainsFunc(one.causesInCIB, isLoss) {
 			return one
 		}
 	}
@@ -303,7 +308,7 @@ func (g *grouper) disconnectingIncident(e Event) *group {
 func (c eventCause) isReportOf(e Event, f failure, isStopped bool) bool {
 	late := c.event.At.Wall.Sub(e.At.Wall)
 	switch {
-	case !f.state.isManaged(instance{f.resource, e.Node}), !c.isAbout(e.Node, f.resource), c.isAfter(f.end):
+	case !c.isAbout(e.Node, f.resource), c.isAfter(f.end):
 		return false
 	case isStopped:
 		return late >= -clockSlack // the CIB reports the start of the stop, too

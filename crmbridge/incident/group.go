@@ -177,8 +177,7 @@ func (c *cluster) isAtWork(cause eventCause) bool {
 // isRepeatedBy reports whether a cause repeats a failure: the node whose failure or return began the incident
 // fails again, as with a link that flaps, or the CIB reports the nodes of a lost partition one after another.
 func (g *group) isRepeatedBy(cause eventCause) bool {
-	isRequested := !g.kind.Failure() && !g.kind.Neutral()
-	isSameNode := !isRequested && cause.kind.Failure() && cause.event.Node == g.root.Node
+	isSameNode := !g.kind.Planned() && cause.kind.Failure() && cause.event.Node == g.root.Node
 	return isSameNode || cause.kind == NodeLost && g.causesInCIB[len(g.causesInCIB)-1].kind == NodeLost
 }
 
