@@ -68,10 +68,10 @@ func logPatterns() []logPattern {
 				t.view = v
 				return incident.Event{Kind: incident.ViewChanged, Node: t.node, View: v}
 			}},
-		// The members have exchanged their states, and all earlier writes are applied: from here on
-		// the server certifies writes again (galera/src/replicator_smm.cpp, record_cc_seqnos).
-		// "processing CC" is too early: the server then still waits for those writes.
-		{"mariadbd", "for CC from group: ", regexp.MustCompile(`WSREP: Min available from gcache for CC from group: `),
+		// The first message after the writes that waited for the view are committed; a joiner has another
+		// one (galera/src/replicator_smm.cpp, process_prim_conf_change). "processing CC" is before these
+		// commits. "Min available from gcache" is too late, because the server first stores the view on disk.
+		{"mariadbd", "WSREP: Skipping cert index reset", regexp.MustCompile(`WSREP: Skipping cert index reset`),
 			func(t *translator, _ []string) incident.Event {
 				v := t.view
 				if v.Status != "Primary" || v.Applied {
