@@ -222,6 +222,12 @@ func (s *serviceHistory) addWaits() {
 			add(from, view)
 		}
 	}
+	for _, death := range s.deaths() {
+		// Without the silences that servers report, because these can be an effect of this death.
+		if from, found := s.waitStart(death, nil); found && from.Node != death.Node {
+			add(from, death)
+		}
+	}
 	for _, view := range r.admissions {
 		connected, _ := r.bySubject[SubjectMembers].ofNode(view.Node).at(view.At)
 		if view.endsAdmission(connected) {
@@ -230,6 +236,18 @@ func (s *serviceHistory) addWaits() {
 	}
 	s.changes = append(s.changes, changes...)
 	slices.SortStableFunc(s.changes, compareFacts)
+}
+
+// deaths returns the ends of the server processes that died, each with the last view in the log of its
+// server. Like an exclusion, such a death ends the wait for a member that has failed since this view.
+func (s *serviceHistory) deaths() (all []viewChange) {
+	for _, f := range s.changes {
+		view, isLogged := s.reported.bySubject[SubjectView].ofNode(f.Node).at(f.At)
+		if f.Abrupt && f.Source == FromSystemd && isLogged {
+			all = append(all, viewChange{f, view})
+		}
+	}
+	return all
 }
 
 // endsAdmission reports whether a server waited for this view since a peer connected. The number of
