@@ -179,6 +179,11 @@ func (f *fakeServer) join(ctx context.Context, onStatus func(context.Context, st
 	if err := f.beginTransfer(members[0]); err != nil {
 		return err
 	}
+	if f.n.istFails {
+		f.n.crashServerAt(f.n.innodb.UUID, f.n.innodb.Seqno+1)
+		f.n.running, f.n.leftWithStatus, f.n.gvwstate = true, mariadb.Disconnected, nil
+		return nil
+	}
 	if f.n.joinDuration > 0 {
 		f.n.running, f.n.joinStarted = true, f.sim.now
 		f.sim.formView()
@@ -296,6 +301,9 @@ func (f *fakeServer) Stop(_ context.Context, grace time.Duration) (string, error
 	}
 	if f.n.running && !f.n.hung {
 		f.n.gvwstate = nil
+	}
+	if f.n.istFails && f.n.running {
+		f.n.istFails, f.n.leftWithStatus = false, ""
 	}
 	f.n.killServer()
 	f.n.recoveryEnds = time.Time{}

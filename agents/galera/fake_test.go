@@ -112,6 +112,7 @@ type fakeNode struct {
 	joinDuration     time.Duration
 	joinStarted      time.Time // zero: the server is not joining
 	joinDestroysData bool      // a join fails, and leaves unreadable data
+	istFails         bool      // the next IST ends after one transaction, and Galera closes its connection
 	received         int64     // bytes of the state transfer after the first 123 MB
 	dataChanged      time.Time // when the state transfer last wrote
 

@@ -148,11 +148,12 @@ func (c *call) recordBootstrap(ctx context.Context, uuid string) error {
 	return c.writeRecords(ctx, records)
 }
 
-// neverJoined reports whether the joining server has not been in a primary view since its start.
-// Galera writes each primary view to gvwstate.dat, which was hidden before the start. With
-// pc.recovery=no it writes none, so neverJoined returns false if the configuration sets
+// hasNoPrimaryView reports whether the joining server has not been in a primary view since its start,
+// or has closed its connection to the cluster. Galera writes each primary view to gvwstate.dat, which
+// was hidden before the start, and deletes the file when it closes (PC::close in gcomm/src/pc.cpp).
+// With pc.recovery=no it writes none, so hasNoPrimaryView returns false if the configuration sets
 // pc.recovery. It also returns false if the server has ended, or after an error.
-func (c *call) neverJoined(ctx context.Context) bool {
+func (c *call) hasNoPrimaryView(ctx context.Context) bool {
 	unit, err := c.server.State(ctx)
 	if err != nil || unit.IsDown() || c.state.phase != joining {
 		return false

@@ -29,6 +29,24 @@ func TestBypassedNodeCrashesWhileJoining(t *testing.T) {
 	}
 }
 
+// After a failed IST, Galera deletes gvwstate.dat, so the files look like those of a server that never
+// joined. But it has received transactions, which must not count as transactions that the cluster lacks.
+func TestISTOfBypassedNodeFails(t *testing.T) {
+	s, n := twoOfThree(t)
+	n.crashServerAt(historyA, 5)
+	s.permanent["db3"]["galera-history"] = historyA + ":5"
+	n.istFails, n.mounted = true, true // mounted, so that the agent cannot rename datadir
+	if code, reason := s.runAction("db3", "start"); code != ocf.Success || n.running || n.innodb.Seqno != 6 {
+		t.Fatalf("start: %v %s, running %v, position %s", code, reason, n.running, n.innodb)
+	}
+	if record := s.permanent["db3"]["galera-history"]; record != historyA+":joining" {
+		t.Errorf("the record after the failed IST is %q", record)
+	}
+	n.role = "Unpromoted"
+	s.runPacemaker()
+	s.checkAllPromoted()
+}
+
 // If the record cannot be written, a later monitor writes it. A healthy server must not be
 // restarted for this.
 func TestRecordIsWrittenLater(t *testing.T) {
