@@ -223,8 +223,9 @@ func (s *serviceHistory) addWaits() {
 		}
 	}
 	for _, death := range s.deaths() {
-		// Without the silences that servers report, because these can be an effect of this death.
-		if from, found := s.waitStart(death, nil); found && from.Node != death.Node {
+		// Without an exclusion, only the death of another server proves a wait: Galera can still
+		// reach a node that Corosync has lost.
+		if from, _ := s.waitStart(death, nil); from.Source == FromSystemd && from.Node != death.Node {
 			add(from, death)
 		}
 	}
@@ -239,7 +240,7 @@ func (s *serviceHistory) addWaits() {
 }
 
 // deaths returns the ends of the server processes that died, each with the last view in the log of its
-// server. Like an exclusion, such a death ends the wait for a member that has failed since this view.
+// server. Like an exclusion, such a death ends the wait for a member that has died since this view.
 func (s *serviceHistory) deaths() (all []viewChange) {
 	for _, f := range s.changes {
 		view, isLogged := s.reported.bySubject[SubjectView].ofNode(f.Node).at(f.At)
