@@ -148,22 +148,27 @@ func (c *call) recordBootstrap(ctx context.Context, uuid string) error {
 	return c.writeRecords(ctx, records)
 }
 
-// hasNoPrimaryView reports whether the joining server has not been in a primary view since its start,
-// or has closed its connection to the cluster. Galera writes each primary view to gvwstate.dat, which
-// was hidden before the start, and deletes the file when it closes (PC::close in gcomm/src/pc.cpp).
-// With pc.recovery=no it writes none, so hasNoPrimaryView returns false if the configuration sets
-// pc.recovery. It also returns false if the server has ended, or after an error.
-func (c *call) hasNoPrimaryView(ctx context.Context) bool {
-	unit, err := c.server.State(ctx)
-	if err != nil || unit.IsDown() || c.state.phase != joining {
+// neverJoined reports whether the joining server still waits for its first primary view. Galera writes
+// each primary view to gvwstate.dat, which was hidden before the start. With pc.recovery=no it writes
+// none, so neverJoined returns false if the configuration sets pc.recovery, and after an error.
+func (c *call) neverJoined(ctx context.Context) bool {
+	if c.state.phase != joining {
 		return false
 	}
 	config, err := c.server.Config(ctx, c.serverOptions())
 	if err != nil || strings.Contains(config.ProviderOptions, "pc.recovery") {
 		return false
 	}
-	view, err := c.files.Gvwstate(ctx)
-	return err == nil && len(view.Members) == 0
+	if view, err := c.files.Gvwstate(ctx); err != nil || len(view.Members) > 0 {
+		return false
+	}
+	// Galera also deletes the file when it closes its connection, for example after a failed state transfer
+	// (PC::close in gcomm/src/pc.cpp). Such a server listens on its socket, or it is ending.
+	if _, err := c.queryServer(ctx, answerTimeout); !errors.Is(err, mariadb.ErrNoServer) {
+		return false
+	}
+	unit, err := c.server.State(ctx)
+	return err == nil && !unit.IsDown() && unit.Active != "deactivating"
 }
 
 // undoRecordJoin restores gvwstate.dat, which startServer renamed, and the record from before

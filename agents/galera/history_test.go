@@ -3,6 +3,7 @@ package main
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"holdfast/agents/galera/bootstrap"
 	"holdfast/agents/galera/mariadb"
@@ -45,6 +46,29 @@ func TestISTOfBypassedNodeFails(t *testing.T) {
 	n.role = "Unpromoted"
 	s.runPacemaker()
 	s.checkAllPromoted()
+}
+
+// A server that is ending has neither gvwstate.dat nor a socket, but its state transfer may have changed the data.
+func TestJoinerEndsWithItsCluster(t *testing.T) {
+	s, n := twoOfThree(t)
+	n.crashServerAt(historyA, 5)
+	s.permanent["db3"]["galera-history"] = historyA + ":5"
+	n.joinDuration = time.Hour
+	if code, reason := s.runAction("db3", "start"); code != ocf.Success || !n.isJoining() {
+		t.Fatalf("start: %v %s, joining %v", code, reason, n.isJoining())
+	}
+	for _, node := range s.nodes {
+		node.killServer()
+		node.failed = node != n
+	}
+	n.role, n.stopping, n.gvwstate = "Unpromoted", true, nil
+	s.runAction("db3", "monitor", "OCF_RESKEY_CRM_meta_interval=3000")
+	if phase := n.savedState().phase; phase != waiting {
+		t.Fatalf("the phase is %v", phase)
+	}
+	if record := s.permanent["db3"]["galera-history"]; record != historyA+":joining" {
+		t.Errorf("the record is %q", record)
+	}
 }
 
 // If the record cannot be written, a later monitor writes it. A healthy server must not be

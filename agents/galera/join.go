@@ -267,18 +267,15 @@ func (c *call) abandonJoin(ctx context.Context) (ocf.Code, error) {
 // publishes the position of the data. Then the node waits, as if the server had not been started.
 // While the position cannot be read (isTemporary), this is left to a later monitor.
 func (c *call) stopAndPublishPosition(ctx context.Context) error {
-	hasNoView := c.hasNoPrimaryView(ctx)
-	_, err := c.queryServer(ctx, answerTimeout)
-	isSilent := errors.Is(err, mariadb.ErrNoServer)
+	neverJoined := c.neverJoined(ctx)
 	grace := joinerGracePeriod
-	if isSilent {
+	if _, err := c.queryServer(ctx, answerTimeout); errors.Is(err, mariadb.ErrNoServer) {
 		grace = silentJoinerGracePeriod
 	}
 	if _, err := c.server.Stop(ctx, grace); err != nil {
 		return err
 	}
-	// A server that listens can have applied transactions of an IST, even if it has no view any more.
-	if hasNoView && isSilent {
+	if neverJoined {
 		if err := c.undoRecordJoin(ctx); err != nil {
 			c.log.Warn("could not restore the record of this node in the CIB; the next bootstrap of the cluster may wait for more nodes than necessary", "error", err)
 		}

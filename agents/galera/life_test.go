@@ -192,6 +192,9 @@ func TestClusterStopsDuringJoin(t *testing.T) {
 	if n.running || s.attrs["db3"]["galera-position"] == "" || s.attrs["db3"]["master-galera"] != "" {
 		t.Fatalf("db3 does not wait for an election:\n%s", s)
 	}
+	if record := s.permanent["db3"]["galera-history"]; record != historyA {
+		t.Errorf("db3 has never joined, but its record is %q", record)
+	}
 	n.role = "Promoted"
 	s.runPacemaker()
 	s.checkAllPromoted()
