@@ -54,3 +54,6 @@ func (c Code) String() string {
 		return "exit status " + strconv.Itoa(int(c))
 	}
 }
+
+// IsDegraded reports whether c is [Degraded] or [DegradedPromoted].
+func (c Code) IsDegraded() bool { return c == Degraded || c == DegradedPromoted }

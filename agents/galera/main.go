@@ -6,6 +6,7 @@ import (
 
 	"holdfast/agents/galera/mariadb"
 	"holdfast/agents/internal/crm"
+	"holdfast/agents/internal/degraded"
 	"holdfast/agents/internal/longpoll"
 	"holdfast/ocf"
 )
@@ -14,11 +15,17 @@ func main() {
 	// The agent mostly waits. With more processors, Go's scheduler would use more CPU time than the
 	// agent: it looks for work for them each time the agent wakes up.
 	runtime.GOMAXPROCS(1)
+	if degraded.IsWatcher(os.Args) {
+		degraded.Watch(os.Args, crm.New())
+		return
+	}
+	const stateDirectory = "/run/holdfast"
 	a := &agent{newDeps: newDeps}
 	definition := agentDefinition(a)
-	longpoll.Extend(definition, "/run/holdfast", longpoll.Resource{
+	longpoll.Extend(definition, stateDirectory, longpoll.Resource{
 		Healthy: ocf.RunningPromoted, Watch: a.watchServer, Check: a.actionFunc((*call).monitor),
 	})
+	degraded.Extend(definition, stateDirectory)
 	os.Exit(int(ocf.Main(definition)))
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"holdfast/agents/galera/wsrep"
 	"holdfast/agents/internal/crm"
+	"holdfast/agents/internal/degraded"
 	"holdfast/agents/internal/longpoll"
 	"holdfast/ocf"
 )
@@ -18,8 +19,13 @@ var (
 	announce = "/usr/lib/holdfast/announce" //nolint:gochecknoglobals // likewise
 )
 
-// main runs one OCF action, or the end of a hand-over that stop has started in the background.
+// main runs one OCF action, or what an action has started in the background: the end of a hand-over, or
+// the watcher of a degraded result.
 func main() {
+	if degraded.IsWatcher(os.Args) {
+		degraded.Watch(os.Args, crm.New())
+		return
+	}
 	const stateDirectory = "/run/holdfast"
 	a := &agent{
 		kernel:    netlinkKernel{},
@@ -33,6 +39,7 @@ func main() {
 	}
 	definition := agentDefinition(a)
 	longpoll.Extend(definition, stateDirectory, longpoll.Resource{Healthy: ocf.Success, Watch: a.watch, Check: a.monitorAndRestore})
+	degraded.Extend(definition, stateDirectory)
 	if len(os.Args) == 2 && os.Args[1] == endHandOverAction {
 		os.Exit(int(runInBackground(definition)))
 	}

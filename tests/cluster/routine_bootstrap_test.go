@@ -357,6 +357,8 @@ func testPermanentIgnore(t *testing.T, f *fixture) {
 	if holder, _ := f.holder(t); holder != "db3" {
 		f.moveFloatingIPTo(t, "db3")
 	}
+	// Pacemaker must notice the end of this degraded server after maintenance mode.
+	f.waitFailureReason(t, "db1", "db1", "the permanent attribute galera-ignore has no effect")
 	f.run(t, "db1", "pcs", "property", "set", "maintenance-mode=true")
 	f.runSQL(t, "db3", "SET GLOBAL wsrep_provider_options='pc.weight=3'") // db3 stays primary without the others
 	for i, node := range []string{"db1", "db2"} {

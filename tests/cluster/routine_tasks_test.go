@@ -229,6 +229,21 @@ func (f *fixture) waitNoOperation(t *testing.T, condition string) {
 	})
 }
 
+// checkMonitoredAfterMaintenance enters and leaves maintenance mode while a monitor on a node reports a
+// degraded result with a reason. Pacemaker must start this monitor again.
+func (f *fixture) checkMonitoredAfterMaintenance(t *testing.T, node, monitor, reason string) {
+	t.Helper()
+	success := "@id='" + monitor + "' and @on_node='" + node + "' and @op-status='0'"
+	f.run(t, "db1", "pcs", "property", "set", "maintenance-mode=true")
+	f.waitNoOperation(t, success)
+	f.endMaintenance(t)
+	waitUntil(t, f.timeout, monitor+" on "+node+" after maintenance mode", func(ctx context.Context) (string, bool) {
+		out, err := f.Exec(ctx, "db1", "cibadmin", "--query", "--xpath", "//lrm_rsc_op["+success+"]")
+		return out, err == nil
+	})
+	f.waitFailureReason(t, "db1", node, reason)
+}
+
 // testFewerClones reduces the clone to two instances, and cuts the power of one of their nodes. The
 // other instance must continue the service.
 func testFewerClones(t *testing.T, f *fixture, _, _ string) {
@@ -256,6 +271,7 @@ func testPromotionBan(t *testing.T, f *fixture, holder, other string) {
 	f.run(t, other, "pcs", "resource", "enable", "galera-clone")
 	f.waitPromoted(t, other, slices.DeleteFunc(lab.NodeNames(), func(name string) bool { return name == holder })...)
 	f.waitFailureReason(t, other, holder, remedy+holder)
+	f.checkMonitoredAfterMaintenance(t, holder, "galera_monitor_3000", remedy+holder)
 	f.run(t, other, "pcs", "constraint", "delete", "cli-ban-galera-clone-on-"+holder)
 }
 
@@ -288,6 +304,7 @@ func testLongInterfaceLabel(t *testing.T, f *fixture) {
 			t.Fatalf("the reason has disappeared:\n%s", status)
 		}
 	}
+	f.checkMonitoredAfterMaintenance(t, "db3", "second_monitor_1000", "iflabel=clients")
 	f.run(t, "db1", "pcs", "resource", "delete", "second")
 	f.undoAllChanges(t)
 }
