@@ -38,12 +38,15 @@ func runCommand(ctx context.Context, name string, args ...string) ([]byte, error
 	return nil, fmt.Errorf("%s: %w: %s", name, err, said)
 }
 
-// startDetached starts a tool and does not wait for it. The tool has its own session and no open
-// files of the agent, because Pacemaker waits until the agent's output is closed
+// startDetached starts a tool with StartDetached.
+func startDetached(name string, args ...string) error { return StartDetached(nil, name, args...) }
+
+// StartDetached starts a program and does not wait for it. The program has its own session, and inherits
+// only the given files, because Pacemaker waits until the agent's output is closed
 // (lib/services/services_linux.c).
-func startDetached(name string, args ...string) error {
+func StartDetached(files []*os.File, name string, args ...string) error {
 	cmd := exec.Command(name, args...) //nolint:noctx // it continues after this process
-	cmd.Env = append(os.Environ(), "LC_ALL=C")
+	cmd.Env, cmd.ExtraFiles = append(os.Environ(), "LC_ALL=C"), files
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
 	if err := cmd.Start(); err != nil {
 		return err

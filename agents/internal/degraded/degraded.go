@@ -10,7 +10,6 @@ import (
 	"context"
 	"errors"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"syscall"
 	"time"
@@ -77,14 +76,7 @@ func startWatcher(lockFile, node, instance string) error {
 	} else if err != nil {
 		return os.NewSyscallError("flock", err)
 	}
-	cmd := exec.Command(program, watchCommand, node, instance) //nolint:noctx // it continues after this process
-	cmd.Dir, cmd.ExtraFiles = "/", []*os.File{lock}
-	cmd.Env = []string{}                                 // the parameters of a resource may have a password
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true} // Pacemaker kills the process group of a monitor
-	if err := cmd.Start(); err != nil {
-		return err
-	}
-	return cmd.Process.Release()
+	return crm.StartDetached([]*os.File{lock}, program, watchCommand, node, instance)
 }
 
 // IsWatcher reports whether a monitor has started this process as a watcher. args is os.Args.
