@@ -7,8 +7,6 @@ import (
 	"time"
 
 	"github.com/beevik/etree"
-
-	"holdfast/ocf"
 )
 
 // degradedRenewal is the age at which a degraded result is recorded again: half of the shortest
@@ -82,8 +80,7 @@ func findDegradedResult(root *etree.Element, node, instance string) DegradedResu
 		return DegradedResult{}
 	}
 	failure, last := findOperation(history, instance+"_last_failure_0"), findOperation(history, instance+"_last_0")
-	if failure == nil || integerAttribute(failure, "interval") == 0 ||
-		!ocf.Code(integerAttribute(failure, "rc-code")).IsDegraded() ||
+	if failure == nil || integerAttribute(failure, "interval") == 0 || !isDegraded(failure) ||
 		last != nil && integerAttribute(last, "call-id") > integerAttribute(failure, "call-id") {
 		return DegradedResult{}
 	}
@@ -98,6 +95,12 @@ func findDegradedResult(root *etree.Element, node, instance string) DegradedResu
 func hasSuccess(history, failure *etree.Element) bool {
 	success := findOperation(history, failure.SelectAttrValue("operation_key", ""))
 	return success != nil && integerAttribute(success, "call-id") >= integerAttribute(failure, "call-id")
+}
+
+// isDegraded reports whether an <lrm_rsc_op> element has the result OCF_DEGRADED or OCF_DEGRADED_PROMOTED.
+func isDegraded(op *etree.Element) bool {
+	code := op.SelectAttrValue("rc-code", "")
+	return code == "190" || code == "191"
 }
 
 // isPending reports whether an <lrm_rsc_op> element is an operation without a result.
