@@ -30,7 +30,6 @@ linters:
           list-mode: lax
           files:
             - "**/agents/**/*.go"
-            - "!**/agents/internal/crm/*.go"
             - "!**/agents/galera/mariadb/start_error.go"
             - "!**/agents/arbitrator/garbd.go" # the process that it is for
             - "!**/agents/backup/program.go" # an operator's command, not an agent
@@ -38,7 +37,7 @@ linters:
             - "!$test"
           deny:
             - pkg: os/exec
-              desc: an agent starts processes only through agents/internal/crm
+              desc: an agent starts processes only through internal/crm
         agents-stay-light:
           files:
             - "**/agents/**/*.go"

@@ -5,8 +5,8 @@ import (
 	"errors"
 	"time"
 
-	"holdfast/agents/internal/crm"
 	"holdfast/crmbridge/pacemaker"
+	"holdfast/internal/crm"
 )
 
 // galeraAgent is the only agent that this program supports. Other agents start the server outside

@@ -3,7 +3,7 @@ package main
 import (
 	"testing"
 
-	"holdfast/agents/internal/crm"
+	"holdfast/internal/crm"
 )
 
 func TestGaleraState(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 	"syscall"
 
 	"holdfast/agents/internal/arbitrator"
-	"holdfast/agents/internal/crm"
+	"holdfast/internal/crm"
 )
 
 func main() {

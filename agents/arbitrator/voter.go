@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"holdfast/agents/internal/arbitrator"
-	"holdfast/agents/internal/crm"
+	"holdfast/internal/crm"
 )
 
 const (

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"holdfast/agents/internal/arbitrator"
-	"holdfast/agents/internal/crm"
+	"holdfast/internal/crm"
 )
 
 // fakeCluster is a cluster in which the server of db1 is down. servers are the nodes with a server.

@@ -9,7 +9,7 @@ import (
 
 	"holdfast/agents/backup/catalog"
 	"holdfast/agents/galera/bootstrap"
-	"holdfast/agents/internal/crm"
+	"holdfast/internal/crm"
 )
 
 // cluster is Pacemaker's cluster, seen from this node.

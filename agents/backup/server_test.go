@@ -12,7 +12,7 @@ import (
 	"holdfast/agents/backup/catalog"
 	"holdfast/agents/galera/bootstrap"
 	"holdfast/agents/galera/wsrep"
-	"holdfast/agents/internal/crm"
+	"holdfast/internal/crm"
 	"holdfast/tests/executable"
 )
 

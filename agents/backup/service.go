@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"holdfast/agents/internal/crm"
+	"holdfast/internal/crm"
 )
 
 // How long the servers may take to stop, and a restored one to start, apart from an unlimited obstacle.

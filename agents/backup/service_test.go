@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"holdfast/agents/internal/crm"
+	"holdfast/internal/crm"
 	"holdfast/tests/executable"
 )
 

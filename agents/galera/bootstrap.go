@@ -12,7 +12,7 @@ import (
 	"holdfast/agents/galera/mariadb"
 	"holdfast/agents/galera/wsrep"
 	"holdfast/agents/internal/arbitrator"
-	"holdfast/agents/internal/crm"
+	"holdfast/internal/crm"
 	"holdfast/ocf"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"holdfast/agents/galera/address"
 	"holdfast/agents/galera/attribute"
-	"holdfast/agents/internal/crm"
+	"holdfast/internal/crm"
 	"holdfast/ocf"
 )
 

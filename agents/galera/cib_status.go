@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"holdfast/agents/galera/attribute"
-	"holdfast/agents/internal/crm"
+	"holdfast/internal/crm"
 	"holdfast/internal/fitness"
 )
 

@@ -3,7 +3,7 @@ package main
 import (
 	"testing"
 
-	"holdfast/agents/internal/crm"
+	"holdfast/internal/crm"
 )
 
 func TestIsFailoverPending(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 	"holdfast/agents/galera/monitor"
 	"holdfast/agents/galera/wsrep"
 	"holdfast/agents/internal/arbitrator"
-	"holdfast/agents/internal/crm"
+	"holdfast/internal/crm"
 )
 
 // deps are the systems that the agent uses. Tests replace them.

@@ -3,7 +3,7 @@
 //
 // Each action (start, stop, promote, ...) is in the file of its name. The interfaces in deps.go
 // describe what the actions need: the server, Pacemaker, files and the journal. The package mariadb
-// implements them, except for Pacemaker (agents/internal/crm) and the clock.
+// implements them, except for Pacemaker (internal/crm) and the clock.
 //
 // Where to look:
 //   - what state the node is in between two actions: state.go

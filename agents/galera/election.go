@@ -10,7 +10,7 @@ import (
 
 	"holdfast/agents/galera/attribute"
 	"holdfast/agents/galera/bootstrap"
-	"holdfast/agents/internal/crm"
+	"holdfast/internal/crm"
 )
 
 // electionQuietTime is how long an election may wait before pcs status shows the reason. Nodes that

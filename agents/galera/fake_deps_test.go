@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"holdfast/agents/galera/mariadb"
-	"holdfast/agents/internal/crm"
+	"holdfast/internal/crm"
 )
 
 // fakeDatabase is the agent's connection to the server of the node n.

@@ -9,7 +9,7 @@ import (
 	"holdfast/agents/galera/bootstrap"
 	"holdfast/agents/galera/mariadb"
 	"holdfast/agents/galera/wsrep"
-	"holdfast/agents/internal/crm"
+	"holdfast/internal/crm"
 	"holdfast/ocf"
 )
 

@@ -10,7 +10,7 @@ import (
 	"holdfast/agents/galera/attribute"
 	"holdfast/agents/galera/bootstrap"
 	"holdfast/agents/galera/mariadb"
-	"holdfast/agents/internal/crm"
+	"holdfast/internal/crm"
 )
 
 // checkAttributes checks the attributes that decide the next election. The server of this node is a

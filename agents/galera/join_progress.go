@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"holdfast/agents/galera/mariadb"
-	"holdfast/agents/internal/crm"
+	"holdfast/internal/crm"
 	"holdfast/internal/fitness"
 	"holdfast/ocf"
 )

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"holdfast/agents/galera/attribute"
-	"holdfast/agents/internal/crm"
+	"holdfast/internal/crm"
 )
 
 // dependentsStartTime is how long the resources that depend on a promoted peer, like the floating

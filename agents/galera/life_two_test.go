@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"holdfast/agents/internal/crm"
+	"holdfast/internal/crm"
 	"holdfast/ocf"
 )
 

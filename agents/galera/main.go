@@ -5,9 +5,9 @@ import (
 	"runtime"
 
 	"holdfast/agents/galera/mariadb"
-	"holdfast/agents/internal/crm"
 	"holdfast/agents/internal/degraded"
 	"holdfast/agents/internal/longpoll"
+	"holdfast/internal/crm"
 	"holdfast/ocf"
 )
 

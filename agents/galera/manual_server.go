@@ -8,7 +8,7 @@ import (
 	"holdfast/agents/galera/address"
 	"holdfast/agents/galera/mariadb"
 	"holdfast/agents/internal/arbitrator"
-	"holdfast/agents/internal/crm"
+	"holdfast/internal/crm"
 )
 
 // manualServerReason returns the message for pcs status if an operator has started a server on

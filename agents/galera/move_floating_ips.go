@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"holdfast/agents/galera/attribute"
-	"holdfast/agents/internal/crm"
+	"holdfast/internal/crm"
 	"holdfast/internal/fitness"
 	"holdfast/ocf"
 )

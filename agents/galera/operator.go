@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"holdfast/agents/galera/attribute"
-	"holdfast/agents/internal/crm"
+	"holdfast/internal/crm"
 )
 
 // isChosenByOperator reports whether an operator chose the node to bootstrap. Only a transient

@@ -9,7 +9,7 @@ import (
 
 	"holdfast/agents/galera/attribute"
 	"holdfast/agents/galera/bootstrap"
-	"holdfast/agents/internal/crm"
+	"holdfast/internal/crm"
 )
 
 // historyOf returns the permanent record of a node's data. It returns the zero History if there is

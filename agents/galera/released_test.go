@@ -12,7 +12,7 @@ import (
 	"holdfast/agents/galera/attribute"
 	"holdfast/agents/galera/bootstrap"
 	"holdfast/agents/galera/mariadb"
-	"holdfast/agents/internal/crm"
+	"holdfast/internal/crm"
 	"holdfast/ocf"
 )
 

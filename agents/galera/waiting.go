@@ -8,7 +8,7 @@ import (
 
 	"holdfast/agents/galera/attribute"
 	"holdfast/agents/galera/bootstrap"
-	"holdfast/agents/internal/crm"
+	"holdfast/internal/crm"
 	"holdfast/ocf"
 )
 

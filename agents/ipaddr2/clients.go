@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"holdfast/agents/internal/crm"
+	"holdfast/internal/crm"
 	"holdfast/ocf"
 )
 

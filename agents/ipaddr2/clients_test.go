@@ -11,7 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"holdfast/agents/internal/crm"
+	"holdfast/internal/crm"
 )
 
 // TestPublishLasting: db1 has the floating IP. It changes the list of another node only if a lasting connection is

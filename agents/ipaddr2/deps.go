@@ -7,8 +7,8 @@ import (
 	"net/netip"
 	"time"
 
-	"holdfast/agents/internal/crm"
 	"holdfast/agents/ipaddr2/plan"
+	"holdfast/internal/crm"
 )
 
 // addressOptions are the kernel's options for a new address.

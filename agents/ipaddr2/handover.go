@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
-	"holdfast/agents/internal/crm"
 	"holdfast/agents/ipaddr2/plan"
+	"holdfast/internal/crm"
 	"holdfast/ocf"
 )
 

@@ -18,7 +18,7 @@ import (
 
 	"github.com/vishvananda/netns"
 
-	"holdfast/agents/internal/crm"
+	"holdfast/internal/crm"
 	"holdfast/ocf"
 )
 

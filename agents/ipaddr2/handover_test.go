@@ -14,8 +14,8 @@ import (
 	"testing"
 	"time"
 
-	"holdfast/agents/internal/crm"
 	"holdfast/agents/ipaddr2/plan"
+	"holdfast/internal/crm"
 	"holdfast/ocf"
 )
 

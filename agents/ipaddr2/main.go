@@ -6,10 +6,10 @@ import (
 	"time"
 
 	"holdfast/agents/galera/wsrep"
-	"holdfast/agents/internal/crm"
 	"holdfast/agents/internal/degraded"
 	"holdfast/agents/internal/localdb"
 	"holdfast/agents/internal/longpoll"
+	"holdfast/internal/crm"
 	"holdfast/ocf"
 )
 

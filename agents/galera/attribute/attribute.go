@@ -3,7 +3,7 @@
 // because operators and tools know them.
 package attribute
 
-import "holdfast/agents/internal/crm"
+import "holdfast/internal/crm"
 
 // The attributes of a node whose server is down. Their names follow the ID of the resource.
 const (

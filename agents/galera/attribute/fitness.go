@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"holdfast/agents/internal/crm"
+	"holdfast/internal/crm"
 	"holdfast/internal/fitness"
 )
 

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"holdfast/agents/galera/bootstrap"
-	"holdfast/agents/internal/crm"
+	"holdfast/internal/crm"
 )
 
 // Report describes the data of a node while its server is down. Elections compare the reports.

@@ -14,7 +14,7 @@ import (
 	"syscall"
 	"time"
 
-	"holdfast/agents/internal/crm"
+	"holdfast/internal/crm"
 	"holdfast/ocf"
 )
 

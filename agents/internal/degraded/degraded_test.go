@@ -7,7 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"holdfast/agents/internal/crm"
+	"holdfast/internal/crm"
 )
 
 // period is a time in which the cluster gives one answer. It ends some seconds after the start of the watcher.

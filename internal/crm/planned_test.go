@@ -11,7 +11,7 @@ import (
 // healthyCIB returns the CIB of a healthy cluster, in which db1 has the floating IP.
 func healthyCIB(t *testing.T) string {
 	t.Helper()
-	recorded, err := os.ReadFile("../../../cib/testdata/standby.patches")
+	recorded, err := os.ReadFile("../../cib/testdata/standby.patches")
 	if err != nil {
 		t.Fatal(err)
 	}
