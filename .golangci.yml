@@ -32,8 +32,6 @@ linters:
             - "**/agents/**/*.go"
             - "!**/agents/galera/mariadb/start_error.go"
             - "!**/agents/arbitrator/garbd.go" # the process that it is for
-            - "!**/agents/backup/program.go" # an operator's command, not an agent
-            - "!**/agents/backup/scratch.go"
             - "!$test"
           deny:
             - pkg: os/exec

@@ -1,0 +1,279 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"text/tabwriter"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"holdfast/cli"
+	"holdfast/internal/backup/archive"
+	"holdfast/internal/backup/binlog"
+	"holdfast/internal/backup/catalog"
+	"holdfast/internal/backup/maker"
+	"holdfast/internal/backup/node"
+	"holdfast/internal/backup/restore"
+	"holdfast/internal/backup/status"
+	"holdfast/internal/program"
+)
+
+// runCommand defines "holdfast-backup run", which makes a backup if one is due.
+func runCommand() *cobra.Command {
+	c := &cobra.Command{
+		Use:   "run [OPTION...]",
+		Short: "make a backup if one is due, and prove it with a test restore",
+		Long: `Makes and proves a backup, if one is due. The unit holdfast-backup.timer runs
+this command every hour on every node.
+
+One node whose server is synced makes the backup. The node with the floating IP
+does not make the backup, because the backup would delay the writes of clients.
+If the floating IP moves to a node while it copies its data, the run fails.
+The node of the last backup is preferred, because only that node can make an
+incremental backup. If the backup is overdue, any other suitable node makes it.
+
+Afterwards, old backups are deleted. The newest proven chains are kept, however
+old they are; see KEEP_CHAINS in holdfast-backup(8).
+
+A run that was interrupted affects no earlier backup. The next run makes a new
+copy, or only proves the copy if it is already in the store.
+
+The command "systemctl start holdfast-backup" does the same as "holdfast-backup
+run", but slows down the server less. systemd ends each run of this unit after
+a day; if your backups take longer, set TimeoutStartSec in a drop-in.`,
+		Example: "  holdfast-backup run --full --now --here",
+	}
+	var o maker.Options
+	c.Flags().BoolVar(&o.Now, "now", false, "Make a backup although none is due.")
+	c.Flags().BoolVar(&o.Full, "full", false, "Make a full backup, and begin a new chain.")
+	c.Flags().BoolVar(&o.Here, "here", false, "Make the backup on this node, also if this node has the floating IP. During the "+
+		"backup, writes of clients can wait for some seconds.")
+	return onHost(c, mode{isLocked: true, inBackground: true}, func(ctx context.Context, h node.Host, _ []string, _ io.Writer) error {
+		h, err := h.ConnectToPacemaker(ctx)
+		if err != nil {
+			return err
+		}
+		err = maker.Maker{Host: h}.BackUp(ctx, o)
+		if ctx.Err() != nil { // a signal is no problem of the backups
+			return err
+		}
+		return cmp.Or(err, status.Reporter{Host: h}.WriteStatus(ctx, err))
+	})
+}
+
+// logsCommand defines "holdfast-backup logs", which copies the binary logs of this node into the store.
+func logsCommand() *cobra.Command {
+	return onHost(&cobra.Command{
+		Use:   "logs [OPTION...]",
+		Short: "archive the binary logs of this node",
+		Long: `Archives the binary logs of this node. The unit holdfast-backup-logs.timer runs
+this command every five minutes.`,
+	}, mode{inBackground: true}, func(ctx context.Context, h node.Host, _ []string, _ io.Writer) error {
+		return archive.Archiver{Host: h}.ArchiveLogs(ctx)
+	})
+}
+
+// listCommand defines "holdfast-backup list", which prints all backups in the store.
+func listCommand() *cobra.Command {
+	c := &cobra.Command{
+		Use:   "list [OPTION...]",
+		Short: "list the backups in the store",
+		Long:  "Lists the backups in the store.",
+	}
+	var format string
+	cli.AddOutput(c.Flags(), &format, "The format of the output.")
+	return onHost(c, mode{}, func(ctx context.Context, h node.Host, _ []string, out io.Writer) error {
+		return printBackups(ctx, h, format, out)
+	})
+}
+
+// printBackups prints all backups in the store, as text or json.
+func printBackups(ctx context.Context, h node.Host, format string, out io.Writer) error {
+	c, err := h.Store.Read(ctx)
+	if err != nil {
+		return err
+	}
+	if format == "json" {
+		return cli.PrintJSON(out, backupsForJSON(c.Backups))
+	}
+	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
+	fmt.Fprintln(w, "BACKUP\tTIME\tKIND\tCLUSTER\tTRANSACTION\tSTATE")
+	for _, b := range c.Backups {
+		fmt.Fprintf(w, "%s\t%s\t%s\t%.8s\t%s\t%s\n", b.ID, catalog.FormatTime(b.Time), b.Kind(), b.Cluster, b.GTID, b.Proof)
+	}
+	for _, reason := range c.Unreadable {
+		fmt.Fprintln(w, reason)
+	}
+	return w.Flush()
+}
+
+// suggestBackups makes the shell suggest the backups in the store. c must have the option --settings.
+func suggestBackups(c *cobra.Command) cobra.CompletionFunc {
+	return cli.Suggest(func(ctx context.Context) []string {
+		s, err := node.ReadSettings(c.Flag("settings").Value.String())
+		if err != nil {
+			return nil
+		}
+		stored, err := node.New(s, program.Runner{}, io.Discard).Store.Read(ctx)
+		if err != nil {
+			return nil
+		}
+		var ids []string
+		for _, b := range stored.Backups {
+			ids = append(ids, cobra.CompletionWithDesc(b.ID, b.Kind()+", "+b.Proof.String()))
+		}
+		return ids
+	})
+}
+
+// listedBackup is a backup in the output of list --output json.
+type listedBackup struct {
+	ID          string    `json:"id"`
+	Time        time.Time `json:"time"`
+	Kind        string    `json:"kind"`
+	Node        string    `json:"node"`
+	Cluster     string    `json:"cluster"`
+	Transaction string    `json:"transaction"`
+	Proven      bool      `json:"proven"`
+	Counted     int64     `json:"counted_tables"`
+	Tables      int64     `json:"tables"`
+	Problem     string    `json:"problem,omitempty"`
+}
+
+// backupsForJSON returns the backups for list --output json.
+func backupsForJSON(backups []catalog.Backup) []listedBackup {
+	list := []listedBackup{} // JSON has [] for an empty list, and null for nil
+	for _, b := range backups {
+		list = append(list, listedBackup{b.ID, b.Time, b.Kind(), b.Node, b.Cluster, b.GTID.String(), b.IsProven(), b.Proof.Counted, b.Proof.Tables, b.Proof.Problem})
+	}
+	return list
+}
+
+// statusCommand defines "holdfast-backup status", which prints the state of the backups, and of a restore on
+// this node.
+func statusCommand() *cobra.Command {
+	c := &cobra.Command{
+		Use:   "status [OPTION...]",
+		Short: "show the newest proven backup, and until when data can be restored",
+		Long: `Shows the newest proven backup of this cluster, and until when every point in
+time can be restored.
+
+The exit status is 1 if there is no proven backup, or if the newest one is
+older than twice BACKUP_HOURS. crmbridge doctor reports the same problem, and
+the metric ha_cluster_backup_newest has the time of the newest proven backup;
+see crmbridge(8).`,
+	}
+	var format string
+	cli.AddOutput(c.Flags(), &format, "The format of the output.")
+	return onHost(c, mode{}, func(ctx context.Context, h node.Host, _ []string, out io.Writer) error {
+		return status.Reporter{Host: h}.ReportStatus(ctx, format, out)
+	})
+}
+
+// verifyCommand defines "holdfast-backup verify", which restores a backup into a scratch server and checks the
+// data.
+func verifyCommand() *cobra.Command {
+	c := &cobra.Command{
+		Use:   "verify [OPTION...] [BACKUP]",
+		Short: "prove a backup again with a test restore",
+		Long: `Restores a backup into a scratch server again, and checks the data. Without an
+argument, the command uses the newest backup.`,
+		Example: "  holdfast-backup verify 20261220T010000Z-db2",
+		Args: func(_ *cobra.Command, args []string) error {
+			if len(args) > 1 {
+				return cli.Usagef("verify takes one backup, not %q", args)
+			}
+			return nil
+		},
+	}
+	c.ValidArgsFunction = suggestBackups(c)
+	return onHost(c, mode{isLocked: true, inBackground: true}, func(ctx context.Context, h node.Host, args []string, _ io.Writer) error {
+		if len(args) == 1 {
+			return maker.Maker{Host: h}.Prove(ctx, args[0])
+		}
+		c, err := h.Store.Read(ctx)
+		if err != nil {
+			return err
+		}
+		if len(c.Backups) == 0 {
+			return errors.New("the store has no backup")
+		}
+		return maker.Maker{Host: h}.Prove(ctx, c.Backups[len(c.Backups)-1].ID)
+	})
+}
+
+// findCommand defines "holdfast-backup find", which prints the statements in the binary logs of this node that
+// contain a text.
+func findCommand() *cobra.Command {
+	c := &cobra.Command{
+		Use:   "find [OPTION...] TEXT",
+		Short: "find a statement in the binary logs, to restore the state before it",
+		Long: `Finds statements that contain a text in the binary logs of this node, and
+prints their times and transactions. The server need not run. Use this command
+to restore the state just before a statement.`,
+		Example: "  # holdfast-backup find \"drop table\"\n" +
+			"  2026-12-20 05:47:12  0-1-4711  shop: DROP TABLE `orders`\n" +
+			"  # holdfast-backup restore table shop.orders --before 0-1-4711",
+		Args: func(_ *cobra.Command, args []string) error {
+			if len(args) != 1 {
+				return cli.Usagef("find needs one text, for example: holdfast-backup find \"drop table\"")
+			}
+			return nil
+		},
+	}
+	since := time.Time{}
+	c.Flags().Func("since", "Print only statements after this local `TIME`, such as \"2026-12-31 14:00\".", func(text string) error {
+		p, err := restore.ParsePoint(text)
+		if err == nil && p.Time.IsZero() {
+			err = errors.New("the value is a GTID, not a time")
+		}
+		since = p.Time
+		return err
+	})
+	return onHost(c, mode{}, func(ctx context.Context, h node.Host, args []string, out io.Writer) error {
+		return printStatements(ctx, h, args[0], since, out)
+	})
+}
+
+// printStatements prints the statements after a time that contain a text. It is an error if there are none.
+func printStatements(ctx context.Context, h node.Host, text string, since time.Time, out io.Writer) error {
+	found := false
+	err := archive.Archiver{Host: h}.FindStatements(ctx, text, since, func(s binlog.Statement) {
+		if !found {
+			fmt.Fprintln(out, "To restore the state before one of these statements, use --before with its transaction.")
+		}
+		found = true
+		text := s.Text
+		if characters := []rune(text); len(characters) > 200 {
+			text = string(characters[:200]) + " ..."
+		}
+		if s.Database != "" {
+			text = s.Database + ": " + text
+		}
+		fmt.Fprintf(out, "%s  %s  %s\n", s.Transaction.Time.Local().Format(time.DateTime), s.Transaction.GTID, text)
+	})
+	if err == nil && !found {
+		err = fmt.Errorf("no statement in the binary logs of this node contains %q; another node may have older binary logs", text)
+	}
+	return err
+}
+
+// initCommand defines "holdfast-backup init", which creates the backup store.
+func initCommand() *cobra.Command {
+	return onHost(&cobra.Command{
+		Use:   "init [OPTION...]",
+		Short: "create the store",
+		Long:  "Creates the store that the settings name. See SETUP in holdfast-backup(8).",
+	}, mode{}, func(ctx context.Context, h node.Host, _ []string, _ io.Writer) error {
+		if err := h.Store.Create(ctx); err != nil {
+			return err
+		}
+		h.Printf("created the backup store %s", h.Store.Location())
+		h.Printf("Keep a copy of /etc/holdfast/backup.conf and of the password file outside of the cluster: you need the password to read the backups.")
+		return nil
+	})
+}

@@ -1,0 +1,104 @@
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"holdfast/cli"
+	"holdfast/cli/clitest"
+	"holdfast/internal/backup/catalog"
+	"holdfast/internal/backup/node/nodetest"
+	"holdfast/internal/backup/status"
+	"holdfast/tests/executable"
+)
+
+// TestCountedTables: a large cluster has proven backups of which only a part of the tables was compared. The output must
+// show this.
+func TestCountedTables(t *testing.T) {
+	now := time.Now()
+	snapshots, err := json.Marshal([]catalog.Snapshot{
+		{ID: "1", Time: now, Tags: catalog.Backup{ID: "a"}.Tags()}, {ID: "2", Time: now, Tags: catalog.Proof{Counted: 120, Tables: 140}.Tags("a")},
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	h, _ := nodetest.NewHost(t, "echo '"+string(snapshots)+"'")
+	h.Policy.Interval = time.Hour
+	var out strings.Builder
+	h.Printf = func(format string, args ...any) { fmt.Fprintf(&out, format+"\n", args...) }
+	for _, program := range []string{"mariadb", "mariadbd"} { // no server runs
+		executable.Write(t, filepath.Join(filepath.Dir(h.Work), program), "#!/bin/sh\nexit 1\n")
+	}
+	for name, print := range map[string]func(ctx context.Context, format string, out io.Writer) error{
+		"list": func(ctx context.Context, format string, out io.Writer) error {
+			return printBackups(ctx, h, format, out)
+		},
+		"status": status.Reporter{Host: h}.ReportStatus,
+	} {
+		for format, want := range map[string][]string{"text": {"counted 120 of 140 tables"}, "json": {`counted_tables": 120`, `tables": 140`}} {
+			out.Reset()
+			err := print(t.Context(), format, &out)
+			for _, text := range want {
+				if err != nil || !strings.Contains(out.String(), text) {
+					t.Errorf("%s --output %s: %v; want %q in\n%s", name, format, err, text, out.String())
+				}
+			}
+		}
+	}
+}
+
+func TestCommands(t *testing.T) {
+	t.Parallel()
+	clitest.Check(t, newCommand, "../../packaging/man/holdfast-backup.8")
+	for args, want := range map[string]string{
+		"":                           "no command given",
+		"restore":                    "say what to restore",
+		"restore node db1":           "wrong arguments of restore: node db1",
+		"restore --yes shop.orders":  "wrong arguments of restore: shop.orders",
+		"restore node --before noon": "neither a time",
+		"find":                       "find needs one text",
+		"verify a b":                 "verify takes one backup",
+	} {
+		var stderr strings.Builder
+		if status := cli.Run(t.Context(), newCommand(), strings.Fields(args), io.Discard, &stderr); status != cli.ExitUsage || !strings.Contains(stderr.String(), want) {
+			t.Errorf("%q: exit status %d, want %d and %q: %s", args, status, cli.ExitUsage, want, stderr.String())
+		}
+	}
+}
+
+// TestSuggestions: the shell suggests the backups in the store that the settings on the command line name.
+func TestSuggestions(t *testing.T) {
+	snapshots, err := json.Marshal([]catalog.Snapshot{{ID: "1", Time: time.Now(), Tags: catalog.Backup{ID: "20261220T010000Z-db2"}.Tags()}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	dir := t.TempDir()
+	settings := filepath.Join(dir, "backup.conf")
+	if err := os.WriteFile(settings, []byte("RESTIC_REPOSITORY=/srv\nRESTIC_PASSWORD_FILE=/etc/password\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	executable.Write(t, filepath.Join(dir, "restic"), "#!/bin/sh\necho '"+string(snapshots)+"'\n")
+	t.Setenv("PATH", dir+":"+os.Getenv("PATH"))
+	for args, want := range map[string]string{
+		"verify --settings " + settings:                "20261220T010000Z-db2\tfull, not restored yet\n:4\n",
+		"restore --settings " + settings + " --backup": "20261220T010000Z-db2\tfull, not restored yet\n:4\n",
+		"restore": "cluster\nnode\ntable\nfiles\n:4\n",
+	} {
+		var out strings.Builder
+		// The clock of synctest stands still while restic runs, so a slow machine cannot exceed the time limit.
+		synctest.Test(t, func(t *testing.T) {
+			cli.Run(t.Context(), newCommand(), append(strings.Fields("__complete "+args), ""), &out, io.Discard)
+		})
+		if out.String() != want {
+			t.Errorf("%s: got %q, want %q", args, out.String(), want)
+		}
+	}
+}

@@ -1,0 +1,25 @@
+package main
+
+import (
+	"regexp"
+	"testing"
+
+	"holdfast/cli"
+	"holdfast/crmbridge/backup"
+	"holdfast/internal/backup/node"
+	"holdfast/tests/surface"
+)
+
+func TestSurface(t *testing.T) {
+	surface.Check(t, "holdfast-backup",
+		surface.Commands(newCommand()),
+		surface.ExitStatuses(map[string]int{"success": cli.ExitOK, "failure": cli.ExitFailed, "wrong usage": cli.ExitUsage}),
+		surface.JSON[[]listedBackup](t, "list"),
+		surface.JSON[backup.Status](t, "status"),
+	)
+	settings := surface.Literals(t, "setting", `^([A-Z]+(_[A-Z]+)+)$`, "../../internal/backup/node/settings.go")
+	for _, prefix := range regexp.MustCompile(`[(|](\w+)`).FindAllStringSubmatch(node.ResticVariable.String(), -1) {
+		settings = append(settings, "setting "+prefix[1]+"_*")
+	}
+	surface.Check(t, "backup.conf", settings)
+}

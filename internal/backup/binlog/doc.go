@@ -1,0 +1,2 @@
+// Package binlog reads the binary logs of MariaDB.
+package binlog

@@ -1,0 +1,2 @@
+// Package disktest fills and reads directories for tests.
+package disktest

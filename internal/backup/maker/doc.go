@@ -1,0 +1,2 @@
+// Package maker makes backups, and proves them.
+package maker

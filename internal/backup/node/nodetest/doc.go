@@ -1,0 +1,2 @@
+// Package nodetest provides a node for tests, whose programs are shell scripts.
+package nodetest

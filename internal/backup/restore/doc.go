@@ -1,0 +1,2 @@
+// Package restore restores tables, databases, files, a node or the cluster from the store.
+package restore

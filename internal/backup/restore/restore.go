@@ -1,0 +1,240 @@
+package restore
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"holdfast/cli"
+	"holdfast/internal/backup/archive"
+	"holdfast/internal/backup/binlog"
+	"holdfast/internal/backup/catalog"
+	"holdfast/internal/backup/datadir"
+	"holdfast/internal/backup/disk"
+	"holdfast/internal/backup/node"
+	"holdfast/internal/backup/scratch"
+	"holdfast/internal/backup/server"
+	"holdfast/internal/backup/transfer"
+)
+
+// Restorer restores data on a node.
+type Restorer struct{ node.Host }
+
+// point is what an operator chooses to restore.
+type point struct {
+	Backup      string       // id; "": the newest suitable one
+	Time        time.Time    // the state just before this time, or
+	Transaction catalog.GTID // just before this transaction; neither: the newest state
+}
+
+// ParsePoint reads the value of --before: a GTID or a time, which is local if it has no zone. It
+// ignores fractions of a second, which binary logs do not have.
+func ParsePoint(text string) (p point, err error) {
+	for _, layout := range []string{"2006-01-02 15:04:05", "2006-01-02 15:04", "2006-01-02T15:04:05"} {
+		if at, err := time.ParseInLocation(layout, text, time.Local); err == nil {
+			return point{Time: at.Truncate(time.Second)}, nil
+		}
+	}
+	if at, err := time.Parse(time.RFC3339, text); err == nil {
+		return point{Time: at.Truncate(time.Second)}, nil
+	}
+	if _, err := time.Parse(time.DateOnly, text); err == nil {
+		return p, fmt.Errorf("%s has no time of day; write for example \"%s 14:00:00\"", text, text)
+	}
+	if p.Transaction, err = catalog.ParseGTID(text); err != nil {
+		return p, fmt.Errorf("%q is neither a time, such as \"2026-12-31 14:00:00\", nor a GTID, such as 0-1-4711", text)
+	}
+	if p.Transaction.Before().IsZero() {
+		return p, fmt.Errorf("there is no state before the transaction %s", text)
+	}
+	return p, nil
+}
+
+// String describes the point for a message.
+func (p point) String() string {
+	switch {
+	case !p.Time.IsZero():
+		return "the state before " + catalog.FormatTime(p.Time)
+	case !p.Transaction.IsZero():
+		return "the state before the transaction " + p.Transaction.String()
+	}
+	return "the newest state"
+}
+
+// source is what has to be restored to reach a point.
+type source struct {
+	point
+	chain    []catalog.Backup
+	segments []catalog.Segment
+}
+
+// backup returns the last backup of the chain, which is the one to restore.
+func (s source) backup() catalog.Backup { return s.chain[len(s.chain)-1] }
+
+// findSource returns the backup and the binary logs that lead to a point. It uses the backups of
+// another cluster only if the operator has chosen one, or if the cluster of this node is new.
+func (h Restorer) findSource(ctx context.Context, c catalog.Catalog, p point) (source, error) {
+	if p.Backup != "" {
+		return findSource(c, p)
+	}
+	const remedy = "to choose a backup, add --backup with its name from: holdfast-backup list"
+	cluster, clusters := h.OwnCluster(ctx), c.Clusters()
+	switch {
+	case cluster == "" && len(clusters) > 1:
+		return source{}, errors.New("the store has backups of several clusters; " + remedy)
+	case cluster == "" && len(clusters) == 1:
+		cluster = clusters[0]
+	case len(clusters) > 0 && !slices.Contains(clusters, cluster):
+		return source{}, errors.New("the store has no backup of this cluster since it was created or restored, but has backups of another cluster; " + remedy)
+	}
+	return findSource(c.Of(cluster), p)
+}
+
+// findSource returns the backup and the binary logs that lead to a point. Without p.backup, the
+// catalog must be that of one cluster.
+func findSource(c catalog.Catalog, p point) (s source, err error) {
+	s.point = p
+	b, found := c.Find(p.Backup)
+	if p.Backup == "" {
+		b, err = c.Choose(p.Time, p.Transaction)
+	} else if !found {
+		err = fmt.Errorf("the store has no backup %s; see holdfast-backup list", p.Backup)
+	}
+	if err != nil {
+		return s, err
+	}
+	if !p.Time.IsZero() && (b.Time.IsZero() || !b.Time.Before(p.Time)) { // only possible with --backup
+		return s, fmt.Errorf("the backup %s (%s) is not older than %s; choose an older backup from: holdfast-backup list", b.ID, catalog.FormatTime(b.Time), catalog.FormatTime(p.Time))
+	}
+	if s.chain, err = c.Chain(b); err != nil {
+		return s, err
+	}
+	if s.segments, err = c.Replay(b, p.Transaction.Before()); err != nil {
+		return s, err
+	}
+	if end := c.RecoverableUntil(b); p.Time.After(end) {
+		return s, fmt.Errorf("the store has the transactions until %s only; choose an earlier time, or restore everything until then: replace --before with: --backup %s", catalog.FormatTime(end), b.ID)
+	}
+	return s, nil
+}
+
+// load restores the data of a source into a directory, and starts a server with them. It returns
+// the last transaction that the data contain.
+func (h Restorer) load(ctx context.Context, s source, directory string) (*scratch.Server, binlog.Event, error) {
+	h.Printf("restoring the backup %s to %s", s.backup().ID, directory)
+	if _, err := scratch.RestoreChain(ctx, h.Store, s.chain, directory); err != nil {
+		return nil, binlog.Event{}, err
+	}
+	restored, err := scratch.Start(ctx, h.Runner, directory)
+	if err != nil {
+		return nil, binlog.Event{}, err
+	}
+	last, err := h.replay(ctx, restored, s.backup(), s.segments, s.Time)
+	if err != nil {
+		return nil, last, cmp.Or(err, restored.Stop())
+	}
+	return restored, last, nil
+}
+
+// readNewest archives the binary logs of this node if it can, so that the store has the last
+// transactions, and returns the catalog.
+func (h Restorer) readNewest(ctx context.Context) (catalog.Catalog, error) {
+	// If the store is unreachable, this returns after answerTime. archiveLogs would take much longer.
+	if _, err := h.Store.Read(ctx); err != nil {
+		return catalog.Catalog{}, err
+	}
+	if err := (archive.Archiver{Host: h.Host}).ArchiveLogs(ctx); err != nil && ctx.Err() == nil { // this node may be the one that is damaged
+		h.Printf("continuing without the newest binary logs of this node: %v", err)
+	}
+	return h.Store.Read(ctx)
+}
+
+// restoreFiles restores the data into a directory, for any use. It does not delete the files that
+// mariadb-backup has added.
+func (h Restorer) restoreFiles(ctx context.Context, p point, directory string) error {
+	if entries, err := os.ReadDir(directory); !filepath.IsAbs(directory) || err == nil && len(entries) > 0 {
+		return fmt.Errorf("%s is not an empty or new directory with an absolute path", directory)
+	}
+	c, err := h.readNewest(ctx)
+	if err != nil {
+		return err
+	}
+	s, err := h.findSource(ctx, c, p)
+	if err != nil {
+		return err
+	}
+	if err := os.MkdirAll(directory, 0o700); err != nil {
+		return err
+	}
+	return disk.WithSpace(ctx, directory, s.backup().Size*11/10, func(ctx context.Context) error {
+		restored, last, err := h.load(ctx, s, directory)
+		if err == nil {
+			err = restored.Stop()
+		}
+		if err == nil {
+			h.Printf("restored to %s: %s; the last transaction is %s", directory, s, last)
+		}
+		return err
+	})
+}
+
+// Options are the options of "restore".
+type Options struct {
+	point
+	As  string
+	Yes bool
+}
+
+// Restore restores what args name, which checkRestoreArguments has checked.
+func (h Restorer) Restore(ctx context.Context, args []string, o Options) error {
+	switch args[0] {
+	case "table":
+		name, err := server.ParseTableName(args[1])
+		if err != nil {
+			return cli.Usagef("%w", err)
+		}
+		c, err := h.readNewest(ctx)
+		if err != nil {
+			return err
+		}
+		return h.restoreTable(ctx, c, o.point, name, o.As)
+	case "files":
+		return h.restoreFiles(ctx, o.point, args[1])
+	}
+	return h.WithLock(ctx, func(h node.Host) error { return Restorer{Host: h}.restoreData(ctx, datadir.Kind(args[0]), o) })
+}
+
+// restoreTable writes a table of an earlier state into the running cluster. newName is its name
+// there; "" for its own. It never changes an existing table.
+func (h Restorer) restoreTable(ctx context.Context, c catalog.Catalog, p point, name server.TableName, newName string) error {
+	target := name
+	if newName != "" {
+		target.Table = newName
+	}
+	switch exists, err := h.Server.Exists(ctx, target); {
+	case err != nil:
+		return err
+	case exists:
+		return fmt.Errorf("the table %s exists and is not replaced; choose another name, for example: --as %s_restored", target, name.Table)
+	}
+	s, err := h.findSource(ctx, c, p)
+	if err != nil {
+		return err
+	}
+	return disk.WithSpace(ctx, h.Work, s.backup().Size*11/10, func(ctx context.Context) error {
+		copied, last, err := h.load(ctx, s, h.Directory(node.RestoredDirectory))
+		if err != nil {
+			return err
+		}
+		if err := cmp.Or(transfer.Writer{Server: h.Server, Node: h.Node}.TransferTable(ctx, copied, name, target), copied.Stop()); err != nil {
+			return err
+		}
+		h.Printf("restored the table %s: %s; the last transaction is %s", target, s, last)
+		return nil
+	})
+}

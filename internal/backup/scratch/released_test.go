@@ -1,0 +1,25 @@
+package scratch
+
+import (
+	"os"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	"holdfast/internal/backup/server"
+)
+
+func TestReleasedManifest(t *testing.T) {
+	dir := t.TempDir() // readManifest deletes the file
+	if err := os.CopyFS(dir, os.DirFS("testdata/released/81911b5d")); err != nil {
+		t.Fatal(err)
+	}
+	want := server.Manifest{
+		Tables: []string{"shop.orders", "shop.items"}, Rows: map[string]int64{"shop.orders": 4711},
+		Options: []string{"lower_case_table_names=1"},
+	}
+	got, err := readManifest(dir)
+	if diff := cmp.Diff(want, got); err != nil || diff != "" {
+		t.Errorf("error %v (-want +got):\n%s", err, diff)
+	}
+}

@@ -1,0 +1,204 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"time"
+
+	"holdfast/internal/backup/catalog"
+	"holdfast/internal/backup/disk"
+	"holdfast/internal/program"
+)
+
+// Manifest has what the restored data must contain. It is stored as a file with the copy.
+type Manifest struct {
+	Tables []string         `json:"tables"` // that the server had before and after the copy
+	Rows   map[string]int64 `json:"rows"`   // by table, at the end of the copy
+	// Options are lines for the option file of the scratch server: settings and plugins of the
+	// server. A backup from an older version has none.
+	Options []string `json:"options,omitempty"`
+}
+
+const ManifestFile = "holdfast-backup.json"
+
+// blockLimit is how long a backup may keep the server from committing. Usually this takes a second
+// or two.
+const blockLimit = 2 * time.Minute
+
+// CopyData copies the data of the running server into dir with mariadb-backup, and adds the
+// manifest. base is the backup that the copy continues; the zero value means a full copy. CopyData
+// sets the position of the copy in b: Cluster, Seqno, GTID and LSN.
+//
+// Only at the end the server blocks its own commits. The other nodes do not wait for it meanwhile,
+// because it desyncs itself (MDEV-23080). So wsrep_desync is not needed here.
+func (c Client) CopyData(ctx context.Context, dir string, l Layout, b *catalog.Backup, base catalog.Backup) error {
+	before, err := c.ListTables(ctx, AllTables)
+	if err != nil {
+		return err
+	}
+	counted, err := c.ListTables(ctx, countedTables)
+	if err != nil {
+		return err
+	}
+	counter := c.newRowCounter(ctx, counted)
+	defer counter.close()
+	args := append(append([]string{"mariadb-backup"}, c.Options...), "--backup", "--galera-info", "--target-dir="+dir)
+	if base.ID != "" {
+		args = append(args, "--incremental-lsn="+base.LSN)
+	}
+	runContext, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	limit := time.AfterFunc(blockLimit, func() {
+		cancel(fmt.Errorf("the server could not commit for %s; WORK_DIRECTORY may be too slow", blockLimit))
+	})
+	limit.Stop()
+	_, err = c.Run(runContext, program.Program{Command: args, OnLine: func(line string) {
+		switch {
+		case strings.HasSuffix(line, "Acquired locks for BACKUP STAGE BLOCK_DDL"):
+			limit.Reset(blockLimit)
+		case strings.HasSuffix(line, "Acquired locks for BACKUP STAGE BLOCK_COMMIT"):
+			counter.begin()
+		case strings.HasSuffix(line, "Executing BACKUP STAGE END"):
+			limit.Stop()
+		}
+	}})
+	if err != nil {
+		return fmt.Errorf("copy the data of this server: %w", err)
+	}
+	after, err := c.ListTables(ctx, AllTables)
+	if err != nil {
+		return err
+	}
+	options, err := c.readOptions(ctx)
+	if err != nil {
+		return err
+	}
+	if err := readPosition(dir, l, b); err != nil {
+		return err
+	}
+	counts := counter.result()
+	gtid, err := catalog.FindGTID(counts.gtids, l.Domain)
+	if err != nil || counts.seqno != b.Seqno || l.Logs != "" && gtid != b.GTID {
+		return errors.New("the rows of the server could not be counted at the end of the copy, so the copy cannot be proven; run the command again")
+	}
+	return disk.WriteJSON(filepath.Join(dir, ManifestFile), Manifest{Tables: intersection(before, after), Rows: counts.rows, Options: options}, 0o600)
+}
+
+// optionsQuery returns the settings that decide how the server executes a statement from the binary
+// logs, and that are not in these logs, and the libraries of its plugins. mariadb-backup itself
+// stores the options of encryption plugins. A scratch server has no use for plugins that check new
+// passwords or write a log.
+const optionsQuery = `SELECT CONCAT('loose_', LOWER(VARIABLE_NAME), '=', VARIABLE_VALUE) FROM information_schema.GLOBAL_VARIABLES
+	WHERE VARIABLE_NAME IN ('lower_case_table_names', 'old_mode', 'default_storage_engine', 'explicit_defaults_for_timestamp',
+		'innodb_strict_mode', 'innodb_default_row_format', 'innodb_ft_enable_stopword', 'innodb_ft_min_token_size',
+		'innodb_ft_max_token_size', 'ft_min_word_len', 'ft_max_word_len')
+	UNION SELECT CONCAT('plugin_load_add=', PLUGIN_LIBRARY) FROM information_schema.PLUGINS
+	WHERE PLUGIN_STATUS = 'ACTIVE' AND PLUGIN_LIBRARY IS NOT NULL AND PLUGIN_TYPE NOT IN ('ENCRYPTION', 'AUDIT', 'PASSWORD VALIDATION');`
+
+// readOptions returns the options with which a scratch server can replace this server.
+func (c Client) readOptions(ctx context.Context) ([]string, error) {
+	rows, err := c.Query(ctx, optionsQuery)
+	if err != nil {
+		return nil, fmt.Errorf("read the settings of the server: %w", err)
+	}
+	return firstColumn(rows), nil
+}
+
+// Conditions for tables in information_schema.
+const (
+	AllTables = "TABLE_TYPE IN ('BASE TABLE', 'SYSTEM VERSIONED', 'SEQUENCE') AND TABLE_SCHEMA NOT IN ('performance_schema', 'information_schema')"
+	// UserTables have rows that the server does not change itself.
+	UserTables = "TABLE_TYPE IN ('BASE TABLE', 'SYSTEM VERSIONED') AND TABLE_SCHEMA NOT IN ('mysql', 'sys', 'performance_schema', 'information_schema')"
+	// countedTables are UserTables whose rows belong to a snapshot.
+	countedTables = UserTables + " AND ENGINE = 'InnoDB'"
+)
+
+// ListTables returns the tables of the server as `database`.`table`, the smallest first. condition
+// is an SQL condition for the rows of information_schema.TABLES.
+func (c Client) ListTables(ctx context.Context, condition string) ([]string, error) {
+	rows, err := c.QueryLong(ctx, "SELECT CONCAT('`', REPLACE(TABLE_SCHEMA, '`', '``'), '`.`', REPLACE(TABLE_NAME, '`', '``'), '`')"+
+		" FROM information_schema.TABLES WHERE "+condition+" ORDER BY DATA_LENGTH;")
+	if err != nil {
+		return nil, fmt.Errorf("read the list of tables: %w", err)
+	}
+	return firstColumn(rows), nil
+}
+
+// intersection returns the values of a that are also in b.
+func intersection(a, b []string) []string {
+	known := map[string]bool{}
+	for _, value := range b {
+		known[value] = true
+	}
+	var both []string
+	for _, value := range a {
+		if known[value] {
+			both = append(both, value)
+		}
+	}
+	return both
+}
+
+// readPosition reads the position of the copy into b, from files that mariadb-backup has written.
+func readPosition(dir string, l Layout, b *catalog.Backup) error {
+	checkpoints, err := ReadInfo(dir, "checkpoints")
+	if err != nil {
+		return err
+	}
+	for line := range strings.Lines(checkpoints) {
+		if name, value, ok := strings.Cut(line, "="); ok && strings.TrimSpace(name) == "to_lsn" {
+			b.LSN = strings.TrimSpace(value)
+		}
+	}
+	if b.LSN == "" {
+		return errors.New("mariadb-backup wrote no LSN")
+	}
+	galera, err := ReadInfo(dir, "galera_info")
+	if err != nil {
+		return err
+	}
+	if b.Cluster, b.Seqno, err = parseGaleraInfo(galera); err != nil {
+		return err
+	}
+	if l.Logs == "" {
+		return nil
+	}
+	binlog, err := ReadInfo(dir, "binlog_info")
+	if err != nil {
+		return err
+	}
+	fields := strings.Split(strings.TrimSpace(binlog), "\t") // file, offset, GTIDs
+	if b.GTID, err = catalog.FindGTID(fields[len(fields)-1], l.Domain); err != nil {
+		return fmt.Errorf("read the position (LSN, GTID) of the backup: %w", err)
+	}
+	return nil
+}
+
+// ReadInfo reads a file that mariadb-backup has written beside the data. name is the file's name
+// without its prefix, which depends on the version of MariaDB.
+func ReadInfo(dir, name string) (string, error) {
+	text, err := os.ReadFile(filepath.Join(dir, "mariadb_backup_"+name))
+	if errors.Is(err, os.ErrNotExist) {
+		text, err = os.ReadFile(filepath.Join(dir, "xtrabackup_"+name))
+	}
+	if err != nil {
+		return "", fmt.Errorf("read the position (LSN, GTID) of the backup: %w", err)
+	}
+	return string(text), nil
+}
+
+// parseGaleraInfo reads "uuid:seqno", which a GTID domain or a GTID may follow.
+func parseGaleraInfo(text string) (uuid string, seqno int64, err error) {
+	text, _, _ = strings.Cut(strings.TrimSpace(text), " ")
+	uuid, number, ok := strings.Cut(text, ":")
+	seqno, err = strconv.ParseInt(number, 10, 64)
+	if !ok || err != nil || seqno < 0 {
+		return "", 0, fmt.Errorf("mariadb-backup wrote %q instead of the last Galera transaction (UUID:SEQNO), so the copy cannot be used; run the command again when wsrep_local_state_comment is Synced", text)
+	}
+	return uuid, seqno, nil
+}

@@ -1,0 +1,99 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"strconv"
+	"strings"
+
+	"holdfast/internal/program"
+)
+
+// Layout has the paths of the files of the server.
+type Layout struct {
+	Datadir string
+	Outside string // a setting with another directory than datadir, whose files a restore cannot replace
+	Logs    string // directory of the binary logs; "": there are none that are suitable for recovery
+	Domain  uint32 // of the transactions of the cluster
+}
+
+// Before an SST, the galera agent renames datadir, and moves the old binary logs to a subdirectory. The
+// new names end with the time.
+const (
+	OldDatadir = ".[0-9]*T*Z" // after the path of datadir
+	OldLogs    = "*-*T*Z"
+)
+
+// ReadLayout reads the variables of the server or, if the server does not run, its option files.
+func (c Client) ReadLayout(ctx context.Context) (Layout, error) {
+	if state, err := c.ReadState(ctx); err == nil {
+		return NewLayout(state.Values)
+	}
+	ctx, cancel := context.WithTimeout(ctx, queryTime)
+	defer cancel()
+	// Even with --help, the program would overwrite the status file of a running server.
+	command := append(append([]string{"mariadbd"}, c.Options...), "--loose-wsrep-status-file=", "--verbose", "--help", "--user="+User)
+	out, err := c.Run(ctx, program.Program{Command: command})
+	if err != nil {
+		return Layout{}, fmt.Errorf("read the option files of the server: %w", err)
+	}
+	return NewLayout(parseHelp(out))
+}
+
+// parseHelp returns the variables in the output of mariadbd --verbose --help, as SHOW VARIABLES
+// prints them.
+func parseHelp(help string) map[string]string {
+	values := map[string]string{}
+	for line := range strings.Lines(help) {
+		name, value, _ := strings.Cut(strings.TrimSpace(line), " ")
+		switch value = strings.TrimSpace(value); value {
+		case "TRUE":
+			value = "ON"
+		case "(No default value)":
+			value = ""
+		}
+		values[strings.ReplaceAll(name, "-", "_")] = value
+	}
+	values["log_bin_basename"] = values["log_bin"]
+	return values
+}
+
+// NewLayout returns the layout that the variables of the server describe, without symbolic links. Only
+// binary logs with all transactions of the cluster are suitable for recovery. A restore replaces their
+// directory and datadir one after the other, so neither may contain the other one.
+func NewLayout(values map[string]string) (Layout, error) {
+	l := Layout{Datadir: resolveLinks(values["datadir"])}
+	if !filepath.IsAbs(l.Datadir) {
+		return l, errors.New("the configuration of the server has no datadir")
+	}
+	for _, name := range []string{"innodb_data_home_dir", "innodb_log_group_home_dir", "innodb_undo_directory", "aria_log_dir_path"} {
+		path := values[name]
+		if !filepath.IsAbs(path) { // the server starts in datadir
+			path = filepath.Join(l.Datadir, path)
+		}
+		if resolveLinks(path) != l.Datadir {
+			l.Outside = name + "=" + values[name]
+		}
+	}
+	base := values["log_bin_basename"]
+	logs := resolveLinks(filepath.Dir(base))
+	hasAll := values["wsrep_gtid_mode"] == "ON" && values["log_slave_updates"] == "ON"
+	if domain, err := strconv.ParseUint(values["wsrep_gtid_domain_id"], 10, 32); err == nil && hasAll && filepath.IsAbs(base) &&
+		!contains(l.Datadir, logs) && !contains(logs, l.Datadir) {
+		l.Logs, l.Domain = logs, uint32(domain)
+	}
+	return l, nil
+}
+
+// contains reports whether path is the directory or below it.
+func contains(directory, path string) bool { return strings.HasPrefix(path+"/", directory+"/") }
+
+// resolveLinks returns the path without symbolic links. A path that does not exist stays as it is.
+func resolveLinks(path string) string {
+	if resolved, err := filepath.EvalSymlinks(path); err == nil {
+		return resolved
+	}
+	return filepath.Clean(path)
+}

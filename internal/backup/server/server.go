@@ -1,0 +1,155 @@
+package server
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"time"
+
+	"holdfast/agents/galera/wsrep"
+	"holdfast/internal/backup/catalog"
+	"holdfast/internal/program"
+)
+
+// ReadCluster returns the UUID of the Galera cluster to which the data of this node belong, and
+// whether the server runs.
+func (c Client) ReadCluster(ctx context.Context, datadir string) (uuid string, isRunning bool, err error) {
+	if state, err := c.ReadState(ctx); err == nil {
+		return state.Cluster(), true, nil
+	}
+	text, err := os.ReadFile(filepath.Join(datadir, "grastate.dat"))
+	if err != nil {
+		return "", false, fmt.Errorf("read the cluster UUID of the data on this node: %w", err)
+	}
+	grastate, err := wsrep.ParseGrastate(text)
+	return grastate.Position.UUID, false, err
+}
+
+// LastTransaction returns the last transaction in the binary logs of the server, and a time until
+// which the cluster has committed no later one. If this node has lost the other nodes, the time is
+// zero.
+func (c Client) LastTransaction(ctx context.Context, domain uint32) (catalog.GTID, time.Time, error) {
+	now := time.Now()
+	// This waits until the server has applied all transactions that were committed on other nodes.
+	// A node that has lost the others refuses, and may have the only copy of its last transactions.
+	if _, err := c.Query(ctx, "SET SESSION wsrep_sync_wait = 1; SELECT 1;"); err != nil {
+		now = time.Time{}
+	}
+	rows, err := c.Query(ctx, "SELECT @@gtid_binlog_pos;")
+	if err != nil {
+		return catalog.GTID{}, now, fmt.Errorf("read the last GTID of the binary logs: %w", err)
+	}
+	last, err := catalog.FindGTID(rows[0][0], domain)
+	return last, now, err
+}
+
+// queryTime limits a short statement.
+const queryTime = time.Minute
+
+// Client runs statements with the command mariadb, which logs in as it does for root in a shell:
+// through the socket, or with the options in /root/.my.cnf.
+type Client struct {
+	program.Runner
+	Options []string // before all other options: --defaults-file and the like
+}
+
+// Query returns the rows of the statements, with their fields.
+func (c Client) Query(ctx context.Context, statements string) ([][]string, error) {
+	ctx, cancel := context.WithTimeout(ctx, queryTime)
+	defer cancel()
+	return c.QueryLong(ctx, statements)
+}
+
+// QueryLong is query for statements that may take hours.
+func (c Client) QueryLong(ctx context.Context, statements string) ([][]string, error) {
+	out, err := c.Run(ctx, program.Program{Command: c.Command("--batch", "--skip-column-names"), Stdin: strings.NewReader(statements)})
+	if err != nil {
+		return nil, err
+	}
+	return splitRows(out), nil
+}
+
+// Command returns the command line of the client. Without --binary-mode, the client would execute
+// commands in its input, and \! runs a program as root.
+func (c Client) Command(args ...string) []string {
+	return append(append(append([]string{"mariadb"}, c.Options...), "--binary-mode"), args...)
+}
+
+// splitRows splits the output of mariadb --batch into fields. Any user who may create a table can
+// choose a name with a tab or a newline. The client escapes these characters, unless it runs with
+// --raw.
+func splitRows(text string) [][]string {
+	unescape := strings.NewReplacer(`\0`, "\x00", `\t`, "\t", `\n`, "\n", `\\`, `\`)
+	var rows [][]string
+	for line := range strings.Lines(text) {
+		fields := strings.Split(strings.TrimSuffix(line, "\n"), "\t")
+		for i, field := range fields {
+			fields[i] = unescape.Replace(field)
+		}
+		rows = append(rows, fields)
+	}
+	return rows
+}
+
+// firstColumn returns the first field of each row.
+func firstColumn(rows [][]string) []string {
+	column := make([]string, len(rows))
+	for i, row := range rows {
+		column[i] = row[0]
+	}
+	return column
+}
+
+// State has the values of the running server that a backup needs.
+type State struct {
+	Values map[string]string // status and system variables
+}
+
+// serverStateQuery reads status and system variables. The start of the server is computed in one
+// statement, so that it is the same each time.
+const serverStateQuery = `SHOW GLOBAL VARIABLES; SHOW GLOBAL STATUS LIKE 'wsrep%';
+	SELECT 'started', UNIX_TIMESTAMP() - VARIABLE_VALUE FROM information_schema.GLOBAL_STATUS WHERE VARIABLE_NAME = 'UPTIME';`
+
+// ReadState reads the system variables of the server, its Galera status, and the time of its
+// start.
+func (c Client) ReadState(ctx context.Context) (State, error) {
+	rows, err := c.Query(ctx, serverStateQuery)
+	if err != nil && strings.Contains(err.Error(), "Access denied") {
+		return State{}, fmt.Errorf("log in to the server: %w; write the password of root into /root/.my.cnf", err)
+	}
+	if err != nil {
+		return State{}, fmt.Errorf("read the state of the server: %w", err)
+	}
+	s := State{Values: map[string]string{}}
+	for _, row := range rows {
+		if len(row) == 2 {
+			s.Values[row[0]] = row[1]
+		}
+	}
+	return s, nil
+}
+
+// IsSynced reports whether the server is a member of the cluster and has applied all transactions.
+func (s State) IsSynced() bool {
+	return s.Values["wsrep_cluster_status"] == "Primary" && s.Values["wsrep_local_state_comment"] == "Synced"
+}
+
+// Source returns the server as the source of a backup. node is the name of this node.
+func (s State) Source(node string) catalog.Source {
+	started, _ := strconv.ParseInt(s.Values["started"], 10, 64) // 0 is no other server's start
+	return catalog.Source{
+		Node: node, Started: started, Version: versionNumber(s.Values["version"]),
+	}
+}
+
+// Cluster returns the UUID of the Galera cluster of the server; "" for the zero value.
+func (s State) Cluster() string { return s.Values["wsrep_cluster_state_uuid"] }
+
+// versionNumber returns 10.11.19 for 10.11.19-MariaDB-0+deb12u1-log.
+func versionNumber(version string) string {
+	number, _, _ := strings.Cut(version, "-")
+	return number
+}

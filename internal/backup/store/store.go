@@ -1,0 +1,261 @@
+package store
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+
+	"holdfast/internal/backup/catalog"
+	"holdfast/internal/backup/disk"
+	"holdfast/internal/program"
+)
+
+// Store is the restic repository.
+type Store struct {
+	program.Runner
+	Environment []string
+	Printf      func(format string, args ...any)
+}
+
+// answerTime is how long the store may take to answer a question. restic itself would try to reach
+// an unreachable one for a quarter of an hour.
+const answerTime = 2 * time.Minute
+
+// restic runs restic in the directory dir, and returns its standard output. stdin is the text for
+// its standard input.
+func (s Store) restic(ctx context.Context, dir, stdin string, args ...string) (string, error) {
+	// SIGINT lets restic remove its lock from the repository.
+	p := program.Program{Command: append([]string{"restic"}, args...), Dir: dir, Env: s.Environment, Stop: syscall.SIGINT}
+	if stdin != "" {
+		p.Stdin = strings.NewReader(stdin)
+	}
+	return s.Run(ctx, p)
+}
+
+// Read returns the catalog of the backups and binary logs in the store.
+func (s Store) Read(ctx context.Context) (catalog.Catalog, error) {
+	ctx, cancel := context.WithTimeout(ctx, answerTime)
+	defer cancel()
+	out, err := s.restic(ctx, "", "", "snapshots", "--json", "--no-lock")
+	if err != nil {
+		return catalog.Catalog{}, s.accessError(err)
+	}
+	var snapshots []catalog.Snapshot
+	if err := json.Unmarshal([]byte(out), &snapshots); err != nil {
+		return catalog.Catalog{}, fmt.Errorf("read the snapshot list from restic: %w", err)
+	}
+	return catalog.Read(snapshots, time.Now()), nil
+}
+
+// accessError adds the address of the repository to err, the error of the first access to it. If
+// there may be no repository, it also adds the command that creates one.
+func (s Store) accessError(err error) error {
+	if strings.Contains(err.Error(), "Is there a repository at the following location") || strings.Contains(err.Error(), "unable to open config file") {
+		return fmt.Errorf("there is no backup store at %s, or it is not reachable (%w); for a new store, run: holdfast-backup init", s.Location(), err)
+	}
+	return fmt.Errorf("the backup store %s is not available: %w", s.Location(), err)
+}
+
+// Location returns the address of the repository without a password in it.
+func (s Store) Location() string {
+	for _, variable := range s.Environment {
+		if location, ok := strings.CutPrefix(variable, "RESTIC_REPOSITORY="); ok {
+			if at := strings.LastIndex(location, "@"); at >= 0 && strings.Contains(location[:at], "://") {
+				location = location[:strings.Index(location, "://")+3] + location[at+1:]
+			}
+			return location
+		}
+	}
+	return ""
+}
+
+// Create makes a new repository.
+func (s Store) Create(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, answerTime)
+	defer cancel()
+	// Version 2 compresses the backups. restic 0.14 does not use it by default.
+	if _, err := s.restic(ctx, "", "", "init", "--repository-version", "2"); err != nil {
+		return fmt.Errorf("create the backup store %s: %w", s.Location(), err)
+	}
+	return nil
+}
+
+// lockTime is how long a change of the repository waits for another one. restic renews its lock
+// every five minutes, and removes one that is older than half an hour.
+const (
+	lockTime  = 40 * time.Minute
+	lockPause = 10 * time.Second // and longer each time
+)
+
+// change runs a restic command that changes the repository. restic locks the repository itself.
+// While another restic has the lock, change repeats the command, for lockTime at most.
+func (s Store) change(ctx context.Context, dir, stdin string, args ...string) (string, error) {
+	begin := time.Now()
+	for wait := time.Duration(0); ; wait += lockPause {
+		out, err := s.restic(ctx, dir, stdin, args...)
+		if err == nil || !strings.Contains(err.Error(), "already locked") || time.Since(begin) > lockTime {
+			return out, err
+		}
+		// A restic that was killed has left its lock. "unlock" removes only such a lock.
+		if _, err := s.restic(ctx, "", "", "unlock"); err != nil {
+			return "", err
+		}
+		if wait == lockPause {
+			s.Printf("waiting for the backup store: %v", err)
+		}
+		select {
+		case <-ctx.Done():
+			return "", context.Cause(ctx)
+		case <-time.After(wait):
+		}
+	}
+}
+
+// Save stores the content of a directory, without the excluded files, and returns the id of the
+// snapshot.
+func (s Store) Save(ctx context.Context, dir, node string, tags []string, excluded ...string) (string, error) {
+	args := []string{"--host", node, "--tag", strings.Join(tags, ",")}
+	for _, pattern := range excluded {
+		args = append(args, "--exclude", pattern)
+	}
+	// With ".", the snapshot has the files themselves and not the path to them.
+	return s.backUp(ctx, dir, "", append(args, ".")...)
+}
+
+// SaveText stores a text as a file.
+func (s Store) SaveText(ctx context.Context, name, text, node string, tags []string) error {
+	_, err := s.backUp(ctx, "", text, "--host", node, "--tag", strings.Join(tags, ","), "--stdin", "--stdin-filename", name)
+	return err
+}
+
+// backUp runs "restic backup", and returns the id of the snapshot. It deletes an incomplete snapshot.
+func (s Store) backUp(ctx context.Context, dir, stdin string, args ...string) (string, error) {
+	out, err := s.change(ctx, dir, stdin, append([]string{"backup", "--json", "--quiet"}, args...)...)
+	lines := strings.Split(strings.TrimSpace(out), "\n")
+	var summary struct {
+		Snapshot string `json:"snapshot_id"`
+	}
+	jsonError := json.Unmarshal([]byte(lines[len(lines)-1]), &summary)
+	if err == nil {
+		err = jsonError
+	} else if summary.Snapshot != "" { // restic could not read a file, for example because it has vanished
+		err = cmp.Or(err, s.Discard(ctx, summary.Snapshot))
+	}
+	if err != nil {
+		return "", fmt.Errorf("write to the backup store %s: %w", s.Location(), err)
+	}
+	return summary.Snapshot, nil
+}
+
+// Discard deletes a snapshot that is not complete.
+func (s Store) Discard(ctx context.Context, snapshot string) error {
+	_, err := s.change(ctx, "", "", "forget", snapshot)
+	return err
+}
+
+// outageTime is how long a restore waits for a store that does not answer.
+const (
+	outageTime  = 15 * time.Minute
+	outagePause = 30 * time.Second // between two attempts to reach the store
+)
+
+// repeat calls a function that reads from the store. If the function fails, repeat waits until the
+// store answers, and calls the function once more: a restore that has taken hours must not fail
+// because the store restarts. restic itself never opens a second ssh connection.
+func (s Store) repeat(ctx context.Context, read func(context.Context) error) error {
+	err := read(ctx)
+	if err == nil || ctx.Err() != nil {
+		return err
+	}
+	s.Printf("waiting for the backup store: %v", err)
+	for begin := time.Now(); time.Since(begin) < outageTime; {
+		select {
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		case <-time.After(outagePause):
+		}
+		if _, unreachable := s.Read(ctx); unreachable == nil {
+			return read(ctx)
+		}
+	}
+	return err
+}
+
+// Load writes the files of a snapshot into a directory, unless its file system becomes full. If
+// names are included, it writes only the files with these names.
+func (s Store) Load(ctx context.Context, snapshot, dir string, included ...string) error {
+	if err := os.MkdirAll(dir, 0o700); err != nil {
+		return err
+	}
+	args := []string{"restore", snapshot, "--target", dir}
+	for _, name := range included {
+		args = append(args, "--include", "/"+name)
+	}
+	restore := func(ctx context.Context) error {
+		_, err := s.restic(ctx, "", "", args...)
+		if err != nil && strings.Contains(err.Error(), "unable to create lock") {
+			// A lost node may have left its lock, or the store is read-only. Neither must prevent a
+			// restore.
+			_, err = s.restic(ctx, "", "", append(args, "--no-lock")...)
+		}
+		return err
+	}
+	err := disk.WithSpace(ctx, dir, 0, func(ctx context.Context) error { return s.repeat(ctx, restore) })
+	if err != nil {
+		return fmt.Errorf("read from the backup store %s: %w", s.Location(), err)
+	}
+	return nil
+}
+
+// file is a file in a snapshot.
+type file struct {
+	Type     string    `json:"type"`
+	Name     string    `json:"name"`
+	Modified time.Time `json:"mtime"`
+}
+
+// ListFiles lists the files of a snapshot.
+func (s Store) ListFiles(ctx context.Context, snapshot string) ([]file, error) {
+	var out string
+	err := s.repeat(ctx, func(ctx context.Context) (err error) {
+		out, err = s.restic(ctx, "", "", "ls", "--json", "--no-lock", snapshot)
+		return err
+	})
+	if err != nil {
+		return nil, fmt.Errorf("read from the backup store %s: %w", s.Location(), err)
+	}
+	var files []file
+	for line := range strings.Lines(out) {
+		var f file
+		if err := json.Unmarshal([]byte(line), &f); err != nil {
+			return nil, fmt.Errorf("read the file list from restic: %w", err)
+		}
+		if f.Type == "file" {
+			files = append(files, f)
+		}
+	}
+	return files, nil
+}
+
+// Forget deletes snapshots, and the data that no other snapshot needs.
+func (s Store) Forget(ctx context.Context, snapshots []string) error {
+	var err error
+	for some := range slices.Chunk(snapshots, 1000) { // the kernel limits the length of a command line
+		if err == nil {
+			_, err = s.change(ctx, "", "", append([]string{"forget"}, some...)...)
+		}
+	}
+	if err == nil && len(snapshots) > 0 {
+		_, err = s.change(ctx, "", "", "prune")
+	}
+	if err != nil {
+		return fmt.Errorf("delete old backups from the backup store %s: %w", s.Location(), err)
+	}
+	return nil
+}

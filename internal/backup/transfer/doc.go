@@ -1,0 +1,2 @@
+// Package transfer writes restored tables into the running cluster.
+package transfer
