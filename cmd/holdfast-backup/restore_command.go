@@ -83,6 +83,8 @@ func restoreCommand() *cobra.Command {
 		"from before the chosen point is used. A new cluster, of which no backup was ever made, uses the backups in the store if they "+
 		"are all of one cluster.")
 	c.Flags().StringVar(&o.As, "as", "", "The new `NAME` of a restored table, without its database.")
+	c.Flags().BoolVar(&o.SkipGaps, "skip-gaps", false, "Go on if the binary logs in the store have a gap. The restored data then lack the "+
+		"transactions of the gap.")
 	c.Flags().BoolVar(&o.Yes, "yes", false, "Stop the servers, and replace their data. Without this option, \"restore cluster\" and \"restore "+
 		"node\" only print what they would do.")
 	_ = c.RegisterFlagCompletionFunc("backup", suggestBackups(c)) // fails only for a missing option

@@ -28,7 +28,7 @@ func (h Restorer) restoreData(ctx context.Context, kind datadir.Kind, o Options)
 	if err != nil {
 		return err
 	}
-	if last.IsUnfinished() && (last.Kind != kind || o.point != (point{})) {
+	if last.IsUnfinished() && (last.Kind != kind || o.Point != (Point{})) {
 		return fmt.Errorf("another restore is not finished (%s: %s); %s", last.Kind, last.Target, last.Choice())
 	}
 	if err := h.checkNode(ctx, kind, last.IsReplacing()); err != nil {
@@ -40,7 +40,7 @@ func (h Restorer) restoreData(ctx context.Context, kind datadir.Kind, o Options)
 		}
 		return h.replaceData(ctx, last, false)
 	}
-	s, err := h.chooseSource(ctx, kind, o.point)
+	s, err := h.chooseSource(ctx, kind, o.Point)
 	if err != nil {
 		return err
 	}
@@ -96,7 +96,7 @@ func (h Restorer) checkNode(ctx context.Context, kind datadir.Kind, isReplacing 
 // chooseSource returns the backup and the binary logs to restore. For the whole cluster, they lead
 // to the point p. For this node, it is a backup without binary logs, because the other nodes send
 // the later transactions.
-func (h Restorer) chooseSource(ctx context.Context, kind datadir.Kind, p point) (source, error) {
+func (h Restorer) chooseSource(ctx context.Context, kind datadir.Kind, p Point) (source, error) {
 	c, err := h.readNewest(ctx)
 	if err != nil {
 		return source{}, err

@@ -10,38 +10,35 @@ import (
 	"slices"
 	"time"
 
-	"holdfast/cli"
 	"holdfast/internal/backup/archive"
 	"holdfast/internal/backup/binlog"
 	"holdfast/internal/backup/catalog"
-	"holdfast/internal/backup/datadir"
 	"holdfast/internal/backup/disk"
 	"holdfast/internal/backup/node"
 	"holdfast/internal/backup/scratch"
-	"holdfast/internal/backup/server"
-	"holdfast/internal/backup/transfer"
 )
 
 // Restorer restores data on a node.
 type Restorer struct{ node.Host }
 
-// point is what an operator chooses to restore.
-type point struct {
+// Point is what an operator chooses to restore.
+type Point struct {
 	Backup      string       // id; "": the newest suitable one
 	Time        time.Time    // the state just before this time, or
 	Transaction catalog.GTID // just before this transaction; neither: the newest state
+	SkipGaps    bool         // go on without the transactions that the binary logs in the store lack
 }
 
 // ParsePoint reads the value of --before: a GTID or a time, which is local if it has no zone. It
 // ignores fractions of a second, which binary logs do not have.
-func ParsePoint(text string) (p point, err error) {
+func ParsePoint(text string) (p Point, err error) {
 	for _, layout := range []string{"2006-01-02 15:04:05", "2006-01-02 15:04", "2006-01-02T15:04:05"} {
 		if at, err := time.ParseInLocation(layout, text, time.Local); err == nil {
-			return point{Time: at.Truncate(time.Second)}, nil
+			return Point{Time: at.Truncate(time.Second)}, nil
 		}
 	}
 	if at, err := time.Parse(time.RFC3339, text); err == nil {
-		return point{Time: at.Truncate(time.Second)}, nil
+		return Point{Time: at.Truncate(time.Second)}, nil
 	}
 	if _, err := time.Parse(time.DateOnly, text); err == nil {
 		return p, fmt.Errorf("%s has no time of day; write for example \"%s 14:00:00\"", text, text)
@@ -56,7 +53,7 @@ func ParsePoint(text string) (p point, err error) {
 }
 
 // String describes the point for a message.
-func (p point) String() string {
+func (p Point) String() string {
 	switch {
 	case !p.Time.IsZero():
 		return "the state before " + catalog.FormatTime(p.Time)
@@ -68,7 +65,7 @@ func (p point) String() string {
 
 // source is what has to be restored to reach a point.
 type source struct {
-	point
+	Point
 	chain    []catalog.Backup
 	segments []catalog.Segment
 }
@@ -78,7 +75,7 @@ func (s source) backup() catalog.Backup { return s.chain[len(s.chain)-1] }
 
 // findSource returns the backup and the binary logs that lead to a point. It uses the backups of
 // another cluster only if the operator has chosen one, or if the cluster of this node is new.
-func (h Restorer) findSource(ctx context.Context, c catalog.Catalog, p point) (source, error) {
+func (h Restorer) findSource(ctx context.Context, c catalog.Catalog, p Point) (source, error) {
 	if p.Backup != "" {
 		return findSource(c, p)
 	}
@@ -97,8 +94,8 @@ func (h Restorer) findSource(ctx context.Context, c catalog.Catalog, p point) (s
 
 // findSource returns the backup and the binary logs that lead to a point. Without p.backup, the
 // catalog must be that of one cluster.
-func findSource(c catalog.Catalog, p point) (s source, err error) {
-	s.point = p
+func findSource(c catalog.Catalog, p Point) (s source, err error) {
+	s.Point = p
 	b, found := c.Find(p.Backup)
 	if p.Backup == "" {
 		b, err = c.Choose(p.Time, p.Transaction)
@@ -156,7 +153,7 @@ func (h Restorer) readNewest(ctx context.Context) (catalog.Catalog, error) {
 
 // restoreFiles restores the data into a directory, for any use. It does not delete the files that
 // mariadb-backup has added.
-func (h Restorer) restoreFiles(ctx context.Context, p point, directory string) error {
+func (h Restorer) restoreFiles(ctx context.Context, p Point, directory string) error {
 	if entries, err := os.ReadDir(directory); !filepath.IsAbs(directory) || err == nil && len(entries) > 0 {
 		return fmt.Errorf("%s is not an empty or new directory with an absolute path", directory)
 	}
@@ -185,56 +182,7 @@ func (h Restorer) restoreFiles(ctx context.Context, p point, directory string) e
 
 // Options are the options of "restore".
 type Options struct {
-	point
+	Point
 	As  string
 	Yes bool
-}
-
-// Restore restores what args name, which checkRestoreArguments has checked.
-func (h Restorer) Restore(ctx context.Context, args []string, o Options) error {
-	switch args[0] {
-	case "table":
-		name, err := server.ParseTableName(args[1])
-		if err != nil {
-			return cli.Usagef("%w", err)
-		}
-		c, err := h.readNewest(ctx)
-		if err != nil {
-			return err
-		}
-		return h.restoreTable(ctx, c, o.point, name, o.As)
-	case "files":
-		return h.restoreFiles(ctx, o.point, args[1])
-	}
-	return h.WithLock(ctx, func(h node.Host) error { return Restorer{Host: h}.restoreData(ctx, datadir.Kind(args[0]), o) })
-}
-
-// restoreTable writes a table of an earlier state into the running cluster. newName is its name
-// there; "" for its own. It never changes an existing table.
-func (h Restorer) restoreTable(ctx context.Context, c catalog.Catalog, p point, name server.TableName, newName string) error {
-	target := name
-	if newName != "" {
-		target.Table = newName
-	}
-	switch exists, err := h.Server.Exists(ctx, target); {
-	case err != nil:
-		return err
-	case exists:
-		return fmt.Errorf("the table %s exists and is not replaced; choose another name, for example: --as %s_restored", target, name.Table)
-	}
-	s, err := h.findSource(ctx, c, p)
-	if err != nil {
-		return err
-	}
-	return disk.WithSpace(ctx, h.Work, s.backup().Size*11/10, func(ctx context.Context) error {
-		copied, last, err := h.load(ctx, s, h.Directory(node.RestoredDirectory))
-		if err != nil {
-			return err
-		}
-		if err := cmp.Or(transfer.Writer{Server: h.Server, Node: h.Node}.TransferTable(ctx, copied, name, target), copied.Stop()); err != nil {
-			return err
-		}
-		h.Printf("restored the table %s: %s; the last transaction is %s", target, s, last)
-		return nil
-	})
 }

@@ -60,14 +60,14 @@ func TestFindSourceWithoutBinaryLogs(t *testing.T) {
 	c := catalog.Read([]catalog.Snapshot{
 		{ID: "1", Time: made, Tags: b.Tags()}, {ID: "2", Time: made, Tags: catalog.Proof{Tables: 1}.Tags("a")},
 	}, made)
-	if _, err := findSource(c, point{Time: made.Add(time.Hour)}); err == nil || !strings.Contains(err.Error(), "with: --backup a") {
+	if _, err := findSource(c, Point{Time: made.Add(time.Hour)}); err == nil || !strings.Contains(err.Error(), "with: --backup a") {
 		t.Errorf("a time after the backup: %v", err)
 	}
-	if s, err := findSource(c, point{Backup: "a"}); err != nil || len(s.segments) > 0 {
+	if s, err := findSource(c, Point{Backup: "a"}); err != nil || len(s.segments) > 0 {
 		t.Errorf("the backup itself: %+v, %v", s, err)
 	}
 	for _, at := range []time.Time{made, made.Add(-time.Hour)} {
-		if _, err := findSource(c, point{Backup: "a", Time: at}); err == nil || !strings.Contains(err.Error(), "is not older than") {
+		if _, err := findSource(c, Point{Backup: "a", Time: at}); err == nil || !strings.Contains(err.Error(), "is not older than") {
 			t.Errorf("a time before the chosen backup: %v", err)
 		}
 	}
@@ -114,7 +114,7 @@ func TestFindSourceOfOwnCluster(t *testing.T) {
 			}
 		}
 		c := catalog.Read(snapshots, made.Add(time.Hour))
-		s, err := Restorer{Host: h}.findSource(t.Context(), c, point{Backup: test.backup})
+		s, err := Restorer{Host: h}.findSource(t.Context(), c, Point{Backup: test.backup})
 		if err != nil && !strings.Contains(err.Error(), test.want) || err == nil && s.backup().Cluster != test.want {
 			t.Errorf("%s: %+v, %v; want %s", test.name, s.chain, err, test.want)
 		}
