@@ -1,0 +1,78 @@
+package compare
+
+import (
+	"context"
+	"encoding/json"
+	"slices"
+	"strings"
+
+	"holdfast/internal/backup/server"
+)
+
+// accountsQuery selects the rows of the privilege tables: the name of the table, the host, the user,
+// and the rest. SHOW GRANTS would need a server that has loaded these tables.
+const accountsQuery = `SELECT 'global', Host, User, Priv FROM mysql.global_priv;
+SELECT 'db', Host, User, db.* FROM mysql.db;
+SELECT 'table', Host, User, Db, Table_name, Table_priv, Column_priv FROM mysql.tables_priv;
+SELECT 'column', Host, User, Db, Table_name, Column_name, Column_priv FROM mysql.columns_priv;
+SELECT 'routine', Host, User, Db, Routine_name, Routine_type, Proc_priv FROM mysql.procs_priv;
+SELECT 'proxy', Host, User, Proxied_host, Proxied_user, With_grant FROM mysql.proxies_priv;
+SELECT 'role', Host, User, Role, Admin_option FROM mysql.roles_mapping;
+`
+
+// packageAccounts are the users that the packages of MariaDB maintain on each node.
+var packageAccounts = []string{"mariadb.sys", "debian-sys-maint"}
+
+// saltedPlugins store another hash each time that a statement sets the same password.
+var saltedPlugins = []string{"parsec", "caching_sha2_password"}
+
+// readAccounts adds the users and roles to definitions.
+func readAccounts(ctx context.Context, c server.Client, definitions map[object]reading) error {
+	rows, err := query(ctx, c, accountsQuery)
+	if err != nil {
+		return err
+	}
+	digests := map[object][]string{}
+	for _, row := range rows {
+		host, user := row[1], row[2]
+		if slices.Contains(packageAccounts, user) {
+			continue
+		}
+		if row[0] == "global" {
+			row[3] = withoutLocalProperties(row[3])
+		}
+		account := object{kind: kindAccount, name: server.QuoteText(user)}
+		if host != "" { // a role has none
+			account.name += "@" + server.QuoteText(host)
+		}
+		digests[account] = append(digests[account], digest(strings.Join(row, "\x00")))
+	}
+	for account, list := range digests {
+		slices.Sort(list)
+		definitions[account] = reading{digest: digest(strings.Join(list, ""))}
+	}
+	return nil
+}
+
+// withoutLocalProperties returns the JSON of an account without what differs between correct copies.
+func withoutLocalProperties(text string) string {
+	var account map[string]any
+	decoder := json.NewDecoder(strings.NewReader(text))
+	decoder.UseNumber() // the privileges are 64 bits
+	if decoder.Decode(&account) != nil {
+		return text
+	}
+	delete(account, "version_id")
+	if account["password_last_changed"] != json.Number("0") { // 0 is PASSWORD EXPIRE
+		delete(account, "password_last_changed")
+	}
+	alternatives, _ := account["auth_or"].([]any)
+	for _, method := range append(slices.Clone(alternatives), account) {
+		method, _ := method.(map[string]any)
+		if plugin, _ := method["plugin"].(string); slices.Contains(saltedPlugins, plugin) {
+			delete(method, "authentication_string")
+		}
+	}
+	sorted, _ := json.Marshal(account) // it has been JSON
+	return string(sorted)
+}

@@ -1,0 +1,127 @@
+package compare
+
+import (
+	"context"
+	"crypto/sha256"
+	"fmt"
+	"regexp"
+	"strconv"
+	"strings"
+
+	"holdfast/internal/backup/server"
+)
+
+// The kinds of objects that need a treatment of their own.
+const (
+	kindTable    = "table"
+	kindSequence = "sequence"
+	kindAccount  = "account"
+)
+
+// table is a table or a sequence.
+type table struct {
+	object
+	engine string
+	bytes  int64
+}
+
+// quoted returns the name for statements.
+func (o object) quoted() string { return server.QuoteName(o.database) + "." + server.QuoteName(o.name) }
+
+// readDefinitions returns the definitions of all objects and accounts, and the list of tables.
+func readDefinitions(ctx context.Context, c server.Client) (map[object]reading, []table, error) {
+	tables, err := listTables(ctx, c)
+	if err != nil {
+		return nil, nil, fmt.Errorf("list the tables: %w", err)
+	}
+	objects := make([]object, len(tables))
+	for i, t := range tables {
+		objects[i] = t.object
+	}
+	definitions, err := readEach(ctx, c, objects,
+		func(o object) string { return "SHOW CREATE " + o.kind + " " + o.quoted() },
+		func(fields []string) reading { return reading{digest: digest(withoutLocalOptions(fields[1]))} })
+	if err != nil {
+		return nil, nil, fmt.Errorf("read the definitions of the tables: %w", err)
+	}
+	rows, err := query(ctx, c, otherObjectsQuery())
+	if err != nil {
+		return nil, nil, fmt.Errorf("read the databases, views, triggers, routines and events: %w", err)
+	}
+	for _, row := range rows {
+		definitions[object{kind: row[0], database: row[1], name: row[2]}] = reading{digest: row[3]}
+	}
+	if err := readAccounts(ctx, c, definitions); err != nil {
+		return nil, nil, fmt.Errorf("read the accounts: %w", err)
+	}
+	return definitions, tables, nil
+}
+
+// isUserDatabase returns the condition that a column has the name of a database of the users. The
+// server gives the prefix #mysql50# to a directory whose name it would not have chosen.
+func isUserDatabase(column string) string {
+	return fmt.Sprintf("BINARY %[1]s NOT IN ('mysql', 'sys', 'performance_schema', 'information_schema') AND %[1]s NOT LIKE '#mysql50#%%'", column)
+}
+
+// listTables returns the tables and sequences of the users, also those that cannot be opened.
+func listTables(ctx context.Context, c server.Client) ([]table, error) {
+	rows, err := query(ctx, c, "SELECT TABLE_SCHEMA, TABLE_NAME, TABLE_TYPE, ENGINE, IFNULL(DATA_LENGTH, 0) FROM information_schema.TABLES"+
+		" WHERE TABLE_TYPE <> 'VIEW' AND "+isUserDatabase("TABLE_SCHEMA")+";")
+	tables := make([]table, len(rows))
+	for i, row := range rows {
+		tables[i] = table{object: object{kindTable, row[0], row[1]}, engine: row[3]}
+		tables[i].bytes, _ = strconv.ParseInt(row[4], 10, 64) // the column is a number
+		if row[2] == "SEQUENCE" {
+			tables[i].kind = kindSequence
+		}
+	}
+	return tables, err
+}
+
+// The parts of SHOW CREATE TABLE in which correct copies differ. The client prints a newline as \n,
+// and a newline in a comment or a default value as \\n.
+var (
+	counterOption   = regexp.MustCompile(`([^\\]\\n\) ENGINE=\w+) AUTO_INCREMENT=\d+`)
+	directoryOption = regexp.MustCompile(` (DATA|INDEX) DIRECTORY ?= ?'[^']*'`)
+	autoPartitions  = regexp.MustCompile(`(\\n PARTITION BY SYSTEM_TIME [^\\]*\bAUTO)\b.*`)
+)
+
+// withoutLocalOptions returns the definition of a table without what differs between correct copies.
+func withoutLocalOptions(definition string) string {
+	definition = counterOption.ReplaceAllString(definition, "$1")
+	definition = directoryOption.ReplaceAllString(definition, "")
+	return autoPartitions.ReplaceAllString(definition, "$1")
+}
+
+// digest returns a hash of a text.
+func digest(text string) string {
+	sum := sha256.Sum256([]byte(text))
+	return string(sum[:16])
+}
+
+// otherObjectsQuery returns statements that select the kind, the database, the name and a digest of
+// each object that is no table. They need not open what an object refers to, so a broken view has a
+// digest, too.
+func otherObjectsQuery() string {
+	var statements strings.Builder
+	add := func(kind, database, name, columns, from string) {
+		var hashes []string
+		for column := range strings.FieldsSeq(columns) {
+			hashes = append(hashes, "QUOTE(MD5("+column+"))")
+		}
+		fmt.Fprintf(&statements, "SELECT %s, %s, %s, MD5(CONCAT(%s)) FROM %s;\n", kind, database, name, strings.Join(hashes, ", "), from)
+	}
+	add("'database'", "''", "SCHEMA_NAME", "DEFAULT_COLLATION_NAME SCHEMA_COMMENT",
+		"information_schema.SCHEMATA WHERE "+isUserDatabase("SCHEMA_NAME"))
+	add("'view'", "TABLE_SCHEMA", "TABLE_NAME", "VIEW_DEFINITION CHECK_OPTION DEFINER SECURITY_TYPE ALGORITHM COLLATION_CONNECTION",
+		"information_schema.VIEWS WHERE "+isUserDatabase("TABLE_SCHEMA"))
+	add("'trigger'", "TRIGGER_SCHEMA", "TRIGGER_NAME",
+		"EVENT_MANIPULATION EVENT_OBJECT_TABLE ACTION_ORDER ACTION_TIMING ACTION_STATEMENT SQL_MODE DEFINER COLLATION_CONNECTION",
+		"information_schema.TRIGGERS WHERE "+isUserDatabase("TRIGGER_SCHEMA"))
+	add("LOWER(type)", "db", "name",
+		"sql_data_access is_deterministic security_type param_list returns body definer sql_mode comment collation_connection aggregate",
+		"mysql.proc WHERE "+isUserDatabase("db"))
+	add("'event'", "db", "name", "body execute_at interval_value interval_field starts ends on_completion sql_mode comment time_zone",
+		"mysql.event WHERE (on_completion = 'PRESERVE' OR execute_at IS NULL AND ends IS NULL) AND "+isUserDatabase("db"))
+	return statements.String()
+}
