@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// StatusFile is written after each run of "holdfast-backup run" on this node, which is every hour.
+// StatusFile is written by the commands run, logs, verify and status of holdfast-backup on this node.
 const StatusFile = "/var/lib/holdfast-backup/status.json"
 
 // Status is the answer to "can the data be restored?".
@@ -29,12 +29,28 @@ type Status struct {
 	// zero if only the backups themselves can be restored.
 	RecoverableUntil time.Time `json:"recoverable_until"`
 
+	// ReplayedUntil is the time of the newest backup that a replay of the binary logs has reproduced
+	// from the backup before it; zero if there is none. Later points in time are only archived.
+	ReplayedUntil time.Time `json:"replayed_until"`
+	Replay        string    `json:"replay,omitempty"` // the result of the replay to the newest backup, as a sentence
+
+	Alarms []string `json:"alarms,omitempty"` // the problems at the time Checked, apart from the age of Newest
+	Notes  []string `json:"notes,omitempty"`  // what the backups cannot bring back, although all works
+
 	Chains  int    `json:"proven_chains"`
 	Problem string `json:"problem,omitempty"` // why the last run on this node failed
 }
 
+// Findings returns a sentence for each problem at the time now; none if all is well.
+func (s Status) Findings(now time.Time) []string {
+	if finding := s.Finding(now); finding != "" {
+		return append([]string{finding}, s.Alarms...)
+	}
+	return s.Alarms
+}
+
 // Finding returns the sentence for an operator if the newest proven backup is missing, or too old
-// at the time now; "" if all is well.
+// at the time now; "" otherwise.
 func (s Status) Finding(now time.Time) string {
 	switch {
 	case s.Newest == "":
