@@ -199,7 +199,7 @@ func testKilledWithBinaryLogs(t *testing.T, f *fixture) {
 // end all the same, because it has the lock that the next backup needs.
 func (f *fixture) killBackupWithHungServer(t *testing.T, node string) {
 	t.Helper()
-	const scratchServer = "--full '^mariadbd .*--skip-grant-tables'"
+	const scratchServer = "--full '^mariadbd .*--skip-networking'"
 	f.runWithTimeout(t, 2*defaultTimeout, node, "sh", "-ec", `holdfast-backup run --here --now --full &
 		until pkill --signal STOP `+scratchServer+`; do kill -0 $!; sleep 0.02; done
 		kill -9 $!`)

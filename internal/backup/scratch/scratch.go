@@ -41,6 +41,13 @@ func Start(ctx context.Context, r program.Runner, datadir string) (*Server, erro
 	if err != nil {
 		return nil, err
 	}
+	const login = `INSERT INTO mysql.global_priv VALUES ('localhost', 'holdfast-scratch', '{"access":18446744073709551615}');
+FLUSH PRIVILEGES;
+DELETE FROM mysql.global_priv WHERE User = 'holdfast-scratch';
+`
+	if err := os.WriteFile(filepath.Join(datadir, "xtrabackup_init"), []byte(login), 0o600); err != nil {
+		return nil, err
+	}
 	// The server accepts every client, so only root and its own user may reach the socket.
 	if err := errors.Join(os.Chmod(datadir, 0o700), server.ChownToServer(datadir)); err != nil {
 		return nil, err
@@ -52,14 +59,14 @@ func Start(ctx context.Context, r program.Runner, datadir string) (*Server, erro
 		"mariadbd", "--defaults-file=" + filepath.Join(datadir, optionFile), "--datadir=" + datadir,
 		// A relative path, because the kernel limits the length of the path of a socket.
 		"--socket=socket", "--pid-file=" + filepath.Join(datadir, "pid"), "--skip-networking", "--skip-log-bin", "--skip-slave-start",
-		"--wsrep-on=OFF", "--skip-grant-tables", "--event-scheduler=OFF", "--performance-schema=OFF",
+		"--wsrep-on=OFF", "--init-file=" + filepath.Join(datadir, "xtrabackup_init"), "--event-scheduler=OFF", "--performance-schema=OFF",
 		"--tmpdir=" + datadir, "--innodb-buffer-pool-size=256M", "--innodb-buffer-pool-dump-at-shutdown=OFF",
 		"--max-allowed-packet=1G", "--plugin-maturity=unknown",
 		// Otherwise a replay stops at a change of a table with system versioning.
 		"--system-versioning-alter-history=KEEP",
 	}})
 	s := &Server{datadir: datadir, process: cmd, log: &program.LineWriter{}}
-	s.Client = server.Client{Runner: r, Options: []string{"--no-defaults", "--socket=" + socket, "--user=root"}}
+	s.Client = server.Client{Runner: r, Options: []string{"--no-defaults", "--socket=" + socket, "--user=holdfast-scratch"}}
 	cmd.Stderr = s.log
 	if err := cmd.Start(); err != nil {
 		return nil, program.Error(ctx, "mariadbd", err, "")

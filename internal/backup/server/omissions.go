@@ -1,0 +1,68 @@
+package server
+
+import (
+	"context"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+)
+
+// Omissions are what a backup of the server cannot bring back.
+type Omissions struct {
+	// UnreplicatedTables have rows that Galera does not send to other nodes, as database.table.
+	UnreplicatedTables []string
+	// KeyFiles are needed to read encrypted data. For a plugin without a file, the element is a description.
+	KeyFiles []string
+}
+
+// unreplicatedQuery returns the user tables whose rows stay on one node. The engines that it leaves out
+// have no rows in the server.
+const unreplicatedQuery = `SELECT CONCAT(TABLE_SCHEMA, '.', TABLE_NAME) FROM information_schema.TABLES WHERE ` + UserTables + `
+	AND ENGINE NOT IN ('InnoDB', 'BLACKHOLE', 'MRG_MyISAM', 'FEDERATED', 'SPIDER', 'SPHINX')
+	AND NOT (ENGINE = 'MyISAM' AND FIND_IN_SET('REPLICATE_MYISAM', @@GLOBAL.wsrep_mode))
+	AND NOT (ENGINE = 'Aria' AND FIND_IN_SET('REPLICATE_ARIA', @@GLOBAL.wsrep_mode)) ORDER BY 1;`
+
+// keysQuery returns the settings of key files, and the other plugins that have keys.
+const keysQuery = `SHOW GLOBAL VARIABLES WHERE Variable_name IN ('datadir', 'file_key_management_filename', 'file_key_management_filekey');
+	SELECT 'plugin', PLUGIN_NAME FROM information_schema.PLUGINS
+	WHERE PLUGIN_TYPE = 'ENCRYPTION' AND PLUGIN_STATUS = 'ACTIVE' AND PLUGIN_NAME <> 'file_key_management';`
+
+// ReadOmissions returns what a backup of the server cannot bring back.
+func (c Client) ReadOmissions(ctx context.Context) (Omissions, error) {
+	tables, err := c.QueryLong(ctx, unreplicatedQuery)
+	if err != nil {
+		return Omissions{}, fmt.Errorf("look for tables that are not replicated: %w", err)
+	}
+	rows, err := c.Query(ctx, keysQuery)
+	if err != nil {
+		return Omissions{}, fmt.Errorf("look for the keys of encrypted tables: %w", err)
+	}
+	values := map[string]string{}
+	for _, row := range rows {
+		values[row[0]] = row[1]
+	}
+	o := Omissions{UnreplicatedTables: slices.Concat(tables...), KeyFiles: KeyFiles(values)}
+	if plugin := values["plugin"]; plugin != "" {
+		o.KeyFiles = append(o.KeyFiles, "the keys of the plugin "+plugin)
+	}
+	return o, nil
+}
+
+// KeyFiles returns the files of the plugin file_key_management, from the variables of a server.
+func KeyFiles(values map[string]string) []string {
+	var files []string
+	if file := values["file_key_management_filename"]; file != "" {
+		files = append(files, file)
+	}
+	// Without this prefix, the value is the password itself.
+	if file, ok := strings.CutPrefix(values["file_key_management_filekey"], "FILE:"); ok {
+		files = append(files, file)
+	}
+	for i, file := range files {
+		if !filepath.IsAbs(file) { // the server starts in datadir
+			files[i] = filepath.Join(values["datadir"], file)
+		}
+	}
+	return files
+}
