@@ -82,8 +82,20 @@ type metricFiles struct {
 func (f metricFiles) updateMetrics(set *metrics.Set) {
 	expiry, _ := check.CertificateExpiry(f.certificate)
 	set.SetCertificateExpiry(expiry)
-	newest, _ := check.NewestBackup(f.backupStatus)
-	set.SetNewestBackup(newest)
+	set.SetBackups(readBackupMetrics(f.backupStatus, time.Now()))
+}
+
+// readBackupMetrics returns nil if the status file is missing. A file that cannot be read counts as one
+// problem, as in "crmbridge doctor".
+func readBackupMetrics(statusFile string, now time.Time) *metrics.Backups {
+	s, err := check.ReadBackupStatus(statusFile)
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return nil
+	case err != nil:
+		return &metrics.Backups{Problems: 1}
+	}
+	return &metrics.Backups{Newest: s.NewestTime, RecoverableUntil: s.RecoverableUntil, ReplayedUntil: s.ReplayedUntil, Problems: len(s.Findings(now))}
 }
 
 // listen opens a socket at unix:PATH or HOST:PORT. It replaces any Unix socket at PATH, also one

@@ -58,3 +58,31 @@ func TestExporter(t *testing.T) {
 		t.Errorf("an impossible address: %v", err)
 	}
 }
+
+func TestBackupMetrics(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "status.json")
+	hour := func(h int) time.Time { return time.Date(2027, 1, 15, h, 0, 0, 0, time.UTC) }
+	if got := readBackupMetrics(file, hour(9)); got != nil {
+		t.Errorf("without a status file: got %+v, want no metrics", got)
+	}
+	const healthy = `"newest_backup": "a", "newest_backup_time": "2027-01-15T08:00:00Z", "late_after": "2027-01-15T12:00:00Z"`
+	for _, c := range []struct {
+		status string
+		now    time.Time
+		want   metrics.Backups
+	}{
+		{`{` + healthy + `, "recoverable_until": "2027-01-15T09:00:00Z", "replayed_until": "2027-01-15T07:00:00Z", "notes": ["a key"]}`, hour(9),
+			metrics.Backups{Newest: hour(8), RecoverableUntil: hour(9), ReplayedUntil: hour(7)}},
+		{`{` + healthy + `, "alarms": ["no logs", "a gap"]}`, hour(9), metrics.Backups{Newest: hour(8), Problems: 2}},
+		{`{` + healthy + `}`, hour(13), metrics.Backups{Newest: hour(8), Problems: 1}},
+		{`{}`, hour(9), metrics.Backups{Problems: 1}},
+		{`{"newest`, hour(9), metrics.Backups{Problems: 1}},
+	} {
+		if err := os.WriteFile(file, []byte(c.status), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if got := readBackupMetrics(file, c.now); got == nil || *got != c.want {
+			t.Errorf("%s at %v: got %+v, want %+v", c.status, c.now, got, c.want)
+		}
+	}
+}

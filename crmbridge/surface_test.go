@@ -64,7 +64,7 @@ func listHealthRoutes(t *testing.T) []string {
 func listMetrics(t *testing.T) []string {
 	set := metrics.New("1")
 	set.SetCertificateExpiry(time.Now())
-	set.SetNewestBackup(time.Now())
+	set.SetBackups(&metrics.Backups{})
 	set.CountEvent(incident.Event{Kind: incident.Gap})
 	record := surface.Filled[incident.Record]()
 	record.Open = false

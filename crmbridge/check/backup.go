@@ -15,19 +15,14 @@ import (
 // backups. holdfast-backup.timer renews the file every hour, but not while a backup is made.
 const staleStatus = 24 * time.Hour
 
-// NewestBackup returns when the newest proven backup was made: the newest one that was restored as
-// a test and found complete. The time is from statusFile, which holdfast-backup writes on this
-// node; it is 1970 if there is no such backup. If holdfast-backup does not run on this node, the
-// error is fs.ErrNotExist.
-func NewestBackup(statusFile string) (time.Time, error) {
-	s, err := readBackupStatus(statusFile)
-	if err == nil && s.Newest == "" {
-		return time.Unix(0, 0), nil
-	}
-	return s.NewestTime, err
-}
+const (
+	backupCheck  = "Backup"
+	backupRemedy = "holdfast-backup status; journalctl -t holdfast-backup on each node shows the runs"
+)
 
-func readBackupStatus(path string) (s backup.Status, err error) {
+// ReadBackupStatus reads the status file that holdfast-backup writes on this node. If holdfast-backup
+// does not run on this node, the error is fs.ErrNotExist.
+func ReadBackupStatus(path string) (s backup.Status, err error) {
 	text, err := os.ReadFile(path)
 	if err != nil {
 		return s, err
@@ -38,28 +33,40 @@ func readBackupStatus(path string) (s backup.Status, err error) {
 	return s, nil
 }
 
-// checkBackup checks that the newest proven backup (see NewestBackup) is not too old. There is no
-// finding if holdfast-backup does not run on this node, because statusFile is missing then.
-func checkBackup(statusFile string, now time.Time) []Finding {
-	const name = "Backup"
-	const remedy = "holdfast-backup status; journalctl -u holdfast-backup on each node shows why there is no newer backup"
-	s, err := readBackupStatus(statusFile)
+// checkBackup returns an error for each problem that "holdfast-backup status" reports. Its notes follow
+// with the grade OK, because they need no repair. There is no finding if holdfast-backup does not run on
+// this node, because statusFile is missing then.
+func checkBackup(statusFile string, now time.Time) (findings []Finding) {
+	s, err := ReadBackupStatus(statusFile)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
-	problem := s.Finding(now)
-	if problem != "" && s.Problem != "" {
-		problem += "; the last run on this node failed: " + s.Problem
+	if err != nil {
+		return []Finding{{backupCheck, Error, err.Error(), "holdfast-backup status writes the file again"}}
 	}
-	switch {
-	case err != nil:
-		return []Finding{{name, Error, err.Error(), remedy}}
-	case problem != "":
-		return []Finding{{name, Error, problem, remedy}}
-	case now.Sub(s.Checked) > staleStatus:
-		return []Finding{{name, Warning, fmt.Sprintf("this node has not read the backup store for %s", backup.FormatAge(now.Sub(s.Checked))), "systemctl status holdfast-backup.timer holdfast-backup"}}
+	for _, problem := range s.Findings(now) {
+		if problem == s.Finding(now) && s.Problem != "" {
+			problem += "; the last run on this node failed: " + s.Problem
+		}
+		findings = append(findings, Finding{backupCheck, Error, problem, backupRemedy})
+	}
+	if len(findings) == 0 {
+		findings = append(findings, checkLastRun(s, now))
+	}
+	for _, note := range s.Notes {
+		findings = append(findings, Finding{Check: backupCheck, Grade: OK, What: "note: " + note})
+	}
+	return findings
+}
+
+// checkLastRun checks that holdfast-backup works on this node, while the backups of the cluster have no
+// problem.
+func checkLastRun(s backup.Status, now time.Time) Finding {
+	switch age := now.Sub(s.Checked); {
+	case age > staleStatus:
+		return Finding{backupCheck, Warning, "this node has not read the backup store for " + backup.FormatAge(age), "systemctl status holdfast-backup.timer holdfast-backup"}
 	case s.Problem != "":
-		return []Finding{{name, Warning, "the last run of holdfast-backup on this node failed: " + s.Problem, remedy}}
+		return Finding{backupCheck, Warning, "the last run of holdfast-backup on this node failed: " + s.Problem, backupRemedy}
 	}
-	return []Finding{{Check: name, Grade: OK, What: "the newest proven backup was made on " + s.NewestTime.Local().Format(time.DateTime)}}
+	return Finding{Check: backupCheck, Grade: OK, What: "the newest proven backup was made on " + s.NewestTime.Local().Format(time.DateTime)}
 }

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -35,13 +36,7 @@ func TestBackupChecks(t *testing.T) {
 		{failed, Warning, "failed: no space"},
 		{unread, Warning, "has not read the backup store for 30 h"},
 	} {
-		text, err := json.Marshal(c.status)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if err := os.WriteFile(file, text, 0o600); err != nil {
-			t.Fatal(err)
-		}
+		writeBackupStatus(t, file, c.status)
 		if found := checkBackup(file, now); len(found) != 1 || found[0].Grade != c.want || !strings.Contains(found[0].What, c.output) {
 			t.Errorf("%+v: %v, want %s and %q", c.status, found, c.want, c.output)
 		}
@@ -51,5 +46,43 @@ func TestBackupChecks(t *testing.T) {
 	}
 	if found := checkBackup(file, now); len(found) != 1 || found[0].Grade != Error {
 		t.Errorf("an empty file: %v", found)
+	}
+}
+
+func TestBackupAlarmsAndNotes(t *testing.T) {
+	now := time.Date(2026, 3, 10, 12, 0, 0, 0, time.Local)
+	file := filepath.Join(t.TempDir(), "status.json")
+	for name, c := range map[string]struct {
+		age           time.Duration
+		alarms, notes []string
+		want          []string
+	}{
+		"a note is no problem": {0, nil, []string{"keep the key"},
+			[]string{"ok the newest proven backup was made on 2026-03-10 12:00:00", "ok note: keep the key"}},
+		"each alarm is an error": {0, []string{"no logs", "a gap"}, []string{"keep the key"},
+			[]string{"error no logs", "error a gap", "ok note: keep the key"}},
+		"the age does not hide an alarm": {72 * time.Hour, []string{"a gap"}, nil,
+			[]string{"error the newest proven backup (tested by a restore) is too old: 3 days", "error a gap"}},
+	} {
+		at := now.Add(-c.age)
+		writeBackupStatus(t, file, backup.Status{Checked: now, Newest: "a", NewestTime: at, LateAfter: at.Add(48 * time.Hour), Alarms: c.alarms, Notes: c.notes})
+		var got []string
+		for _, f := range checkBackup(file, now) {
+			got = append(got, string(f.Grade)+" "+f.What)
+		}
+		if !slices.Equal(got, c.want) {
+			t.Errorf("%s: got %q, want %q", name, got, c.want)
+		}
+	}
+}
+
+func writeBackupStatus(t *testing.T, file string, s backup.Status) {
+	t.Helper()
+	text, err := json.Marshal(s)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := os.WriteFile(file, text, 0o600); err != nil {
+		t.Fatal(err)
 	}
 }

@@ -40,7 +40,7 @@ type Set struct {
 	counted       []incident.Record // ID and Begin of the newest finished incidents, at most maxCounted
 	observations  uint64            // number of events
 	expiry        time.Time         // of the certificate; zero if there is none
-	newestBackup  time.Time         // zero: unknown
+	backups       *Backups          // nil if holdfast-backup does not run on this node
 }
 
 // labels are the values of up to three labels.
@@ -68,15 +68,6 @@ func (s *Set) SetCertificateExpiry(at time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.expiry = at
-}
-
-// SetNewestBackup sets when the newest proven backup was made. A backup is proven if a test
-// restored it successfully. The zero time means that this is unknown, 1970 that there is no proven
-// backup.
-func (s *Set) SetNewestBackup(madeAt time.Time) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.newestBackup = madeAt
 }
 
 // CountEvent counts an event. A Gap also sets the state of its source: disconnected if the gap has
@@ -170,9 +161,8 @@ func (s *Set) WriteTo(w io.Writer) (int64, error) {
 		p.writeHeader("ha_cluster_galera_certificate_expiry", "gauge", "Expiry of the certificate of this node's MariaDB server as Unix time.")
 		p.writeSample("ha_cluster_galera_certificate_expiry", nil, labels{}, float64(s.expiry.Unix()))
 	}
-	if !s.newestBackup.IsZero() {
-		p.writeHeader("ha_cluster_backup_newest", "gauge", "Unix time of the newest backup that was restored successfully as a test; 0 if there is none.")
-		p.writeSample("ha_cluster_backup_newest", nil, labels{}, float64(s.newestBackup.Unix()))
+	if s.backups != nil {
+		p.writeBackups(*s.backups)
 	}
 	s.mu.Unlock()
 	return b.WriteTo(w)

@@ -37,7 +37,7 @@ func TestPage(t *testing.T) {
 	open.ID = "c"
 	s.CountRecord(open)
 	s.SetCertificateExpiry(end.At)
-	s.SetNewestBackup(end.At)
+	s.SetBackups(&Backups{Newest: end.At, RecoverableUntil: end.At.Add(time.Hour), Problems: 2})
 	var out bytes.Buffer
 	if _, err := s.WriteTo(&out); err != nil {
 		t.Fatal(err)
