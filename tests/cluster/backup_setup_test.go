@@ -72,12 +72,17 @@ func (f *fixture) runBackupGuide(t *testing.T, node, begin string, replacements 
 // installBackupWithLogs sets up holdfast-backup and binary logs on all nodes. This moves the floating IP.
 func (f *fixture) installBackupWithLogs(t *testing.T) {
 	t.Helper()
-	const option = "/etc/mysql/mariadb.conf.d/80-binary-logs.cnf"
 	for _, n := range lab.NodeNames() {
 		f.installBackup(t, n)
 		// The commands of the guide create the file.
-		f.changeNode(t, n, "true", "rm -rf "+option+" /var/lib/mysql-binlog; dpkg --purge holdfast-backup")
+		f.changeNode(t, n, "true", "rm -rf "+logsOptionFile+" /var/lib/mysql-binlog; dpkg --purge holdfast-backup")
 	}
+	f.turnOnBinaryLogs(t)
+}
+
+// turnOnBinaryLogs runs the commands of the guide on all nodes. This moves the floating IP.
+func (f *fixture) turnOnBinaryLogs(t *testing.T) {
+	t.Helper()
 	if err := f.runOnAllNodes(t.Context(), "sh", "-ec", findCommands(t, backupGuide, "80-binary-logs.cnf")); err != nil {
 		t.Fatal(err)
 	}

@@ -62,13 +62,19 @@ func (f *fixture) runPacemakerTest(t *testing.T, node, transport string, command
 // is its path there.
 func (f *fixture) installNodeTest(t *testing.T, packageName, to string) {
 	t.Helper()
+	f.installProgram(t, buildNodeTest(t, "lab", "holdfast/crmbridge/"+packageName), to)
+}
+
+// buildNodeTest builds the test program of a package for the nodes, and returns its path.
+func buildNodeTest(t *testing.T, tags, packageName string) string {
+	t.Helper()
 	binary := filepath.Join(t.TempDir(), "node.test")
-	build := exec.CommandContext(t.Context(), "go", "test", "-c", "-tags", "lab", "-o", binary, "holdfast/crmbridge/"+packageName)
+	build := exec.CommandContext(t.Context(), "go", "test", "-c", "-tags", tags, "-o", binary, packageName)
 	build.Env = append(slices.Clip(build.Environ()), "CGO_ENABLED=0") // the nodes may have other libraries
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("build the tests of %s: %v\n%s", packageName, err, out)
 	}
-	f.installProgram(t, binary, to)
+	return binary
 }
 
 // installProgram copies a program to all nodes. to is its path there.

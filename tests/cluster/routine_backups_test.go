@@ -26,6 +26,9 @@ func backupCases() []routineCase {
 		{name: "backup-node", expected: "the units back up a node without the floating IP; its restore can be killed, repeated and undone, and needs only IST", run: testRestoredNode},
 		{name: "backup-cluster", expected: "the whole cluster returns to the state before a transaction although the restore is killed, and undo brings the later data back", ownCluster: true, run: testRestoredCluster},
 		{name: "backup-lost-cluster", expected: "a new cluster gets all data of the lost one from the store, or those from before a time", ownCluster: true, run: testLostCluster},
+		{name: "backup-parts", expected: "the tests of the packages that need a server pass on a node", ownCluster: true, run: testBackupParts},
+		{name: "backup-reports", expected: "run, status and crmbridge name what a backup cannot bring back, and a failed replay", ownCluster: true, run: testBackupReports},
+		{name: "backup-restores", expected: "the store of a release, a database, and the data of a node with unusual settings are restored", ownCluster: true, run: testBackupRestores},
 	}
 }
 
@@ -227,7 +230,7 @@ func testRetention(t *testing.T, f *fixture) {
 			t.Fatalf("after the backup of %d days ago, the store has %v, want %v", days, kept, want)
 		}
 	}
-	f.run(t, node, "sh", "-ec", "set -a; . "+backupSettings+"; restic check --check-unused")
+	f.runBackupCommand(t, node, "restic", "check", "--check-unused")
 	f.runBackupCommand(t, node, "verify", made[1])
 }
 

@@ -14,6 +14,7 @@ import (
 func sharedStoreCases() []routineCase {
 	return []routineCase{
 		{name: "backup-shared-store", expected: "with one store for all nodes, one node makes the backup, and another one takes over when it is lost", ownCluster: true, run: testSharedStore},
+		{name: "backup-gaps", expected: "a gap in the binary logs of a node is filled from another node, or stops the restore", ownCluster: true, run: testBackupGaps},
 	}
 }
 
