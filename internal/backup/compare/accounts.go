@@ -15,8 +15,8 @@ const accountsQuery = `SELECT 'global', Host, User, Priv FROM mysql.global_priv;
 SELECT 'db', Host, User, db.* FROM mysql.db;
 SELECT 'table', Host, User, Db, Table_name, Table_priv, Column_priv FROM mysql.tables_priv;
 SELECT 'column', Host, User, Db, Table_name, Column_name, Column_priv FROM mysql.columns_priv;
-SELECT 'routine', Host, User, Db, Routine_name, Routine_type, Proc_priv FROM mysql.procs_priv;
-SELECT 'proxy', Host, User, Proxied_host, Proxied_user, With_grant FROM mysql.proxies_priv;
+SELECT 'routine', Host, User, Db, Routine_name, Routine_type, Proc_priv FROM mysql.procs_priv AS g WHERE NOT EXISTS
+	(SELECT 1 FROM mysql.proc AS p WHERE p.db = g.Db AND p.name = g.Routine_name AND p.definer = CONCAT(g.User, '@', g.Host));
 SELECT 'role', Host, User, Role, Admin_option FROM mysql.roles_mapping;
 `
 

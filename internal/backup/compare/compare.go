@@ -27,16 +27,21 @@ type object struct {
 	name     string
 }
 
-// String returns the object for messages. Any user may choose a name that controls a terminal.
+// String returns the object for messages.
 func (o object) String() string {
 	name := o.name
 	if o.database != "" {
 		name = o.database + "." + name
 	}
-	if strings.ContainsFunc(name, func(r rune) bool { return !unicode.IsPrint(r) }) {
-		name = strconv.Quote(name)
+	return "the " + o.kind + " " + printable(name)
+}
+
+// printable returns a text for messages. Any user may choose a name that controls a terminal.
+func printable(text string) string {
+	if strings.ContainsFunc(text, func(r rune) bool { return !unicode.IsPrint(r) }) {
+		return strconv.Quote(text)
 	}
-	return "the " + o.kind + " " + name
+	return text
 }
 
 // reading is what a server has returned for the definition or the rows of an object.
@@ -61,7 +66,7 @@ func Read(ctx context.Context, c server.Client, limitBytes int64) (Summary, erro
 	maps.DeleteFunc(rows, func(_ object, r reading) bool { return r.failure != "" })
 	s := Summary{definitions: definitions, rows: rows}
 	for _, t := range tables {
-		if t.kind == kindTable {
+		if !t.isSequence {
 			s.tables++
 		}
 	}

@@ -19,6 +19,11 @@
 //   - The status, originator, definer and character sets of events: an event is enabled on each node
 //     by a local ALTER EVENT, which sets all of these.
 //   - Events that drop themselves after their last run: a server drops them when it starts.
+//   - The comment, SQL SECURITY and data access of routines: Galera does not replicate ALTER PROCEDURE
+//     and ALTER FUNCTION.
+//   - The privileges of a user for a routine of which the user is the definer: the server grants them with
+//     CREATE PROCEDURE, but writes no GRANT into the binary log.
+//   - The privilege PROXY: GRANT PROXY fails on the other nodes.
 //   - The times at which objects were created, changed or run, the time of the last change of a
 //     password, the grantor of a privilege, and statistics.
 //   - Password hashes with a random salt, which each server chooses itself.

@@ -15,7 +15,7 @@ import (
 func chooseTables(tables []table, limitBytes int64) []object {
 	var chosen []object
 	for _, t := range slices.SortedStableFunc(slices.Values(tables), func(a, b table) int { return cmp.Compare(a.bytes, b.bytes) }) {
-		if t.kind != kindTable || t.engine != "InnoDB" {
+		if t.isSequence || t.engine != "InnoDB" {
 			continue
 		}
 		if limitBytes -= max(t.bytes, 1); limitBytes < 0 {

@@ -13,16 +13,16 @@ import (
 
 // The kinds of objects that need a treatment of their own.
 const (
-	kindTable    = "table"
-	kindSequence = "sequence"
-	kindAccount  = "account"
+	kindTable   = "table"
+	kindAccount = "account"
 )
 
 // table is a table or a sequence.
 type table struct {
 	object
-	engine string
-	bytes  int64
+	isSequence bool // false also for a sequence that cannot be opened, so both have one kind
+	engine     string
+	bytes      int64
 }
 
 // quoted returns the name for statements.
@@ -35,11 +35,15 @@ func readDefinitions(ctx context.Context, c server.Client) (map[object]reading, 
 		return nil, nil, fmt.Errorf("list the tables: %w", err)
 	}
 	objects := make([]object, len(tables))
+	statements := map[object]string{}
 	for i, t := range tables {
-		objects[i] = t.object
+		objects[i], statements[t.object] = t.object, "SHOW CREATE TABLE "
+		if t.isSequence {
+			statements[t.object] = "SHOW CREATE SEQUENCE "
+		}
 	}
 	definitions, err := readEach(ctx, c, objects,
-		func(o object) string { return "SHOW CREATE " + o.kind + " " + o.quoted() },
+		func(o object) string { return statements[o] + o.quoted() },
 		func(fields []string) reading { return reading{digest: digest(withoutLocalOptions(fields[1]))} })
 	if err != nil {
 		return nil, nil, fmt.Errorf("read the definitions of the tables: %w", err)
@@ -69,11 +73,8 @@ func listTables(ctx context.Context, c server.Client) ([]table, error) {
 		" WHERE TABLE_TYPE <> 'VIEW' AND "+isUserDatabase("TABLE_SCHEMA")+";")
 	tables := make([]table, len(rows))
 	for i, row := range rows {
-		tables[i] = table{object: object{kindTable, row[0], row[1]}, engine: row[3]}
+		tables[i] = table{object: object{kindTable, row[0], row[1]}, isSequence: row[2] == "SEQUENCE", engine: row[3]}
 		tables[i].bytes, _ = strconv.ParseInt(row[4], 10, 64) // the column is a number
-		if row[2] == "SEQUENCE" {
-			tables[i].kind = kindSequence
-		}
 	}
 	return tables, err
 }
@@ -119,7 +120,7 @@ func otherObjectsQuery() string {
 		"EVENT_MANIPULATION EVENT_OBJECT_TABLE ACTION_ORDER ACTION_TIMING ACTION_STATEMENT SQL_MODE DEFINER COLLATION_CONNECTION",
 		"information_schema.TRIGGERS WHERE "+isUserDatabase("TRIGGER_SCHEMA"))
 	add("LOWER(type)", "db", "name",
-		"sql_data_access is_deterministic security_type param_list returns body definer sql_mode comment collation_connection aggregate",
+		"is_deterministic param_list returns body definer sql_mode collation_connection aggregate",
 		"mysql.proc WHERE "+isUserDatabase("db"))
 	add("'event'", "db", "name", "body execute_at interval_value interval_field starts ends on_completion sql_mode comment time_zone",
 		"mysql.event WHERE (on_completion = 'PRESERVE' OR execute_at IS NULL AND ends IS NULL) AND "+isUserDatabase("db"))

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"strconv"
 	"strings"
 
 	"holdfast/internal/backup/server"
@@ -27,7 +26,7 @@ func query(ctx context.Context, c server.Client, statements string) ([][]string,
 }
 
 // readEach runs a statement for each object, all in one client, and keeps only what parse makes of
-// the result. A statement returns one row with at least two fields, or fails. parse gets the fields
+// the result. A statement returns one row with two fields, or fails. parse gets the fields
 // as the client prints them: a newline is \n.
 func readEach(ctx context.Context, c server.Client, objects []object, statement func(object) string, parse func([]string) reading) (map[object]reading, error) {
 	out := &resultWriter{parse: parse}
@@ -38,7 +37,7 @@ func readEach(ctx context.Context, c server.Client, objects []object, statement 
 	err := c.Pipe(ctx, client, func(w io.Writer) error {
 		_, err := io.WriteString(w, sessionOptions)
 		for i := 0; i < len(objects) && err == nil; i++ {
-			_, err = io.WriteString(w, statement(objects[i])+";\nSHOW ERRORS LIMIT 1;\nSELECT '';\n")
+			_, err = io.WriteString(w, statement(objects[i])+";\nSHOW WARNINGS;\nSELECT '';\n")
 		}
 		return err
 	})
@@ -85,8 +84,8 @@ func (w *resultWriter) result() reading {
 	switch {
 	case len(w.first) < 2:
 		return reading{failure: "no result"}
-	case len(w.first) == 3 && w.first[0] == "Error":
-		return reading{failure: fmt.Sprintf("error %s: %s", w.first[1], strconv.Quote(w.first[2]))}
+	case len(w.first) == 3: // the level, the code and the message of SHOW WARNINGS
+		return reading{failure: fmt.Sprintf("error %s: %s", w.first[1], printable(w.first[2]))}
 	}
 	return w.parse(w.first)
 }

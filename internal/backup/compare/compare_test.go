@@ -1,0 +1,64 @@
+package compare
+
+import (
+	"slices"
+	"testing"
+)
+
+func TestSentenceNamesTheFirstDifferences(t *testing.T) {
+	for n, want := range []string{"", "a", "a; b", "a; b; c", "a; b; c; and 1 more difference", "a; b; c; and 2 more differences"} {
+		if got := sentence([]string{"a", "b", "c", "d", "e"}[:n]); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
+
+func TestLocalOptionsAreLeftOut(t *testing.T) {
+	const columns = `CREATE TABLE t (\n  i int(11)\n) ENGINE=InnoDB`
+	for definition, want := range map[string]string{
+		` AUTO_INCREMENT=7 DEFAULT CHARSET=latin1`:                             ` DEFAULT CHARSET=latin1`,
+		` DATA DIRECTORY='/srv/ext/'`:                                          ``,
+		`\n PARTITION BY HASH (i)\n(PARTITION p DATA DIRECTORY = '/srv/ext/')`: `\n PARTITION BY HASH (i)\n(PARTITION p)`,
+		`\n PARTITION BY SYSTEM_TIME LIMIT 5 AUTO\nPARTITIONS 4`:               `\n PARTITION BY SYSTEM_TIME LIMIT 5 AUTO`,
+		`\n PARTITION BY SYSTEM_TIME LIMIT 5\nPARTITIONS 4`:                    `\n PARTITION BY SYSTEM_TIME LIMIT 5\nPARTITIONS 4`,
+	} {
+		if got := withoutLocalOptions(columns + definition); got != columns+want {
+			t.Errorf("got %s, want %s", got, columns+want)
+		}
+	}
+}
+
+func TestLocalPropertiesOfAccountsAreLeftOut(t *testing.T) {
+	for _, c := range []struct {
+		a, b    string
+		isEqual bool
+	}{
+		{`{"access":1,"version_id":101119,"password_last_changed":5}`, `{"password_last_changed":6,"version_id":110809,"access":1}`, true},
+		{`{"access":18446744073709551615}`, `{"access":18446744073709551614}`, false},
+		{`{"plugin":"parsec","authentication_string":"a"}`, `{"plugin":"parsec","authentication_string":"b"}`, true},
+		{`{"auth_or":[{},{"plugin":"parsec","authentication_string":"a"}]}`, `{"auth_or":[{},{"plugin":"parsec","authentication_string":"b"}]}`, true},
+		{`{"plugin":"ed25519","authentication_string":"a"}`, `{"plugin":"ed25519","authentication_string":"b"}`, false},
+		{`null`, `[1`, false},
+	} {
+		if got := withoutLocalProperties(c.a) == withoutLocalProperties(c.b); got != c.isEqual {
+			t.Errorf("%s and %s are equal: %v, want %v", c.a, c.b, got, c.isEqual)
+		}
+	}
+}
+
+func TestResultsAreParsedAcrossWrites(t *testing.T) {
+	// SHOW WARNINGS can repeat the error of an earlier statement after a result.
+	const output = "t\tfirst\n\nError\t1146\tno table\n\nError\tsecond\nError\t1146\tno table\n\nt\tincomplete\n"
+	want := []reading{{digest: "first"}, {failure: "error 1146: no table"}, {digest: "second"}}
+	for size := 1; size <= len(output); size++ {
+		w := &resultWriter{parse: func(fields []string) reading { return reading{digest: fields[1]} }}
+		for part := range slices.Chunk([]byte(output), size) {
+			if _, err := w.Write(part); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if !slices.Equal(w.results, want) {
+			t.Fatalf("with writes of %d bytes, got %v, want %v", size, w.results, want)
+		}
+	}
+}

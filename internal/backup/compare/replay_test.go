@@ -1,0 +1,168 @@
+//go:build mariadb
+
+package compare
+
+import (
+	"math"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"holdfast/internal/backup/mariadbtest"
+	"holdfast/internal/backup/server"
+	"holdfast/tests/randomsql"
+)
+
+// clientOf returns the client of the product for a server.
+func clientOf(s *mariadbtest.Server) server.Client {
+	return server.Client{Options: []string{s.Option()}}
+}
+
+// mustRead returns the summary of a server with the rows of all tables.
+func mustRead(t *testing.T, s *mariadbtest.Server) Summary {
+	t.Helper()
+	want, err := Read(t.Context(), clientOf(s), math.MaxInt64)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return want
+}
+
+// mustCheck returns how a server differs from a summary.
+func mustCheck(t *testing.T, want Summary, s *mariadbtest.Server) string {
+	t.Helper()
+	difference, err := want.Check(t.Context(), clientOf(s))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return difference
+}
+
+// run runs a program, and returns its output.
+func run(t *testing.T, input string, command ...string) string {
+	t.Helper()
+	var out, log strings.Builder
+	cmd := exec.CommandContext(t.Context(), command[0], command[1:]...)
+	cmd.Stdin, cmd.Stdout, cmd.Stderr = strings.NewReader(input), &out, &log
+	if err := cmd.Run(); err != nil {
+		t.Fatalf("%s: %v\n%s", command[0], err, log.String())
+	}
+	return out.String()
+}
+
+// startPeer adds a second node to the cluster of a new server, in the same network namespace.
+func startPeer(t *testing.T, first *mariadbtest.Server) *mariadbtest.Server {
+	t.Helper()
+	peer := &mariadbtest.Server{Directory: mariadbtest.Directory(t)}
+	run(t, "", "install", "-d", "-o", "mysql", "-g", "mysql", peer.Directory, peer.Directory+"/data", peer.Directory+"/logs")
+	peer.Configure(t, "port = 3307", "wsrep_cluster_address = gcomm://127.0.0.1:4567", "wsrep_node_address = 127.0.0.1:4667",
+		"wsrep_provider_options = gcache.size=8M;base_port=4667", "wsrep_sst_method = rsync")
+	pid, err := os.ReadFile(first.Query(t, "SELECT @@pid_file"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	process := exec.Command("nsenter", "--net", "--target", strings.TrimSpace(string(pid)),
+		"setpriv", "--reuid=mysql", "--regid=mysql", "--init-groups", "--pdeathsig=KILL", "mariadbd", peer.Option())
+	if err := process.Start(); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		_ = process.Process.Signal(os.Kill) // it may have ended
+		_ = process.Wait()
+	})
+	for begin := time.Now(); ; time.Sleep(100 * time.Millisecond) {
+		if state, _ := peer.Try("SHOW STATUS LIKE 'wsrep_local_state_comment'"); strings.HasSuffix(state, "Synced") {
+			return peer
+		}
+		if time.Since(begin) > 5*time.Minute {
+			log, _ := os.ReadFile(peer.Directory + "/error.log")
+			t.Fatalf("the second node does not join:\n%s", log)
+		}
+	}
+}
+
+// replay returns a new server without Galera that has run all binary logs of a node.
+func replay(t *testing.T, node *mariadbtest.Server) *mariadbtest.Server {
+	t.Helper()
+	node.Query(t, "SET wsrep_sync_wait = 1; SELECT 1; FLUSH LOCAL BINARY LOGS")
+	logs, err := filepath.Glob(node.Directory + "/logs/holdfast.0*")
+	if err != nil {
+		t.Fatal(err)
+	}
+	statements := run(t, "", append([]string{"mariadb-binlog", "--no-defaults"}, logs...)...)
+	s := mariadbtest.Start(t, "wsrep_on = OFF", "skip_log_bin", "system_versioning_alter_history = KEEP")
+	run(t, statements, "mariadb", s.Option(), "--binary-mode", "--comments")
+	return s
+}
+
+// localChanges are statements after which correct copies differ, unless the comparison leaves
+// something out.
+const localChanges = `CREATE DATABASE local; USE local;
+CREATE TABLE counter (id INT AUTO_INCREMENT PRIMARY KEY, age BIGINT AS (UNIX_TIMESTAMP(NOW(6)) * 1000000) VIRTUAL);
+INSERT INTO counter () VALUES (); BEGIN; INSERT INTO counter () VALUES (), (), (); ROLLBACK;
+CREATE SEQUENCE s INCREMENT BY 0 CACHE 100; DO NEXTVAL(s);
+CREATE TABLE myisam (i INT) ENGINE=MyISAM; INSERT INTO myisam VALUES (1);
+CREATE TABLE memory (i INT) ENGINE=MEMORY; INSERT INTO memory VALUES (1);
+CREATE TABLE parent (id INT PRIMARY KEY); INSERT INTO parent VALUES (1), (2);
+CREATE TABLE child (id INT PRIMARY KEY, parent INT, b TIMESTAMP(6) AS ROW START, e TIMESTAMP(6) AS ROW END, PERIOD FOR SYSTEM_TIME (b, e),
+	FOREIGN KEY (parent) REFERENCES parent (id) ON DELETE CASCADE ON UPDATE CASCADE) WITH SYSTEM VERSIONING;
+INSERT INTO child (id, parent) VALUES (1, 1), (2, 2); DELETE FROM parent WHERE id = 1; UPDATE parent SET id = 3;
+CREATE TABLE later (id INT PRIMARY KEY); INSERT INTO later VALUES (1); ALTER TABLE later ADD SYSTEM VERSIONING;
+CREATE TABLE rotating (id INT PRIMARY KEY, n INT) WITH SYSTEM VERSIONING PARTITION BY SYSTEM_TIME LIMIT 1 AUTO;
+INSERT INTO rotating VALUES (1, 1); UPDATE rotating SET n = 2; UPDATE rotating SET n = 3; UPDATE rotating SET n = 4;
+CREATE VIEW broken AS SELECT * FROM parent JOIN myisam; RENAME TABLE myisam TO renamed;
+CREATE EVENT daily ON SCHEDULE EVERY 1 DAY DO DO 1;
+CREATE EVENT once ON SCHEDULE AT NOW() + INTERVAL 1 SECOND DO DO 1;
+CREATE USER admin@localhost; GRANT ALL ON *.* TO admin@localhost WITH GRANT OPTION;
+CREATE USER developer@localhost; GRANT CREATE ROUTINE ON local.* TO developer@localhost;
+`
+
+// adminChanges are statements whose result depends on the user who runs them.
+const adminChanges = `USE local; CREATE ROLE staff WITH ADMIN admin@localhost; CREATE USER clerk; GRANT SELECT (id) ON parent TO clerk;
+CREATE VIEW mine AS SELECT 'größe' AS a; ALTER VIEW mine AS SELECT 'Größe' AS a;
+CREATE TRIGGER mine BEFORE INSERT ON parent FOR EACH ROW DO 1;
+CREATE PROCEDURE mine() DO 1; GRANT EXECUTE ON PROCEDURE mine TO clerk;
+CREATE EVENT mine ON SCHEDULE EVERY 1 DAY DO DO 1; ALTER EVENT daily COMMENT 'changed';
+ALTER PROCEDURE mine COMMENT 'changed' SQL SECURITY INVOKER READS SQL DATA; GRANT PROXY ON admin@localhost TO clerk;
+SET PASSWORD = PASSWORD('own');
+`
+
+// TestCorrectCopiesAreEqual runs statements on the two nodes of a cluster. Both nodes, and the replays of
+// the logs of both, must be equal.
+func TestCorrectCopiesAreEqual(t *testing.T) {
+	first := mariadbtest.Start(t)
+	nodes := []*mariadbtest.Server{first, startPeer(t, first)}
+	first.Query(t, localChanges)
+	run(t, adminChanges, "mariadb", first.Option(), "--user=admin")
+	run(t, "CREATE PROCEDURE local.own() DO 1", "mariadb", first.Option(), "--user=developer")
+	nodes[1].Query(t, "SET wsrep_sync_wait = 1; SELECT 1; SET NAMES latin1, wsrep_on = OFF, sql_log_bin = 0; ALTER EVENT local.mine ENABLE")
+	run(t, randomsql.Schema(), "mariadb", first.Option(), "--comments")
+	seed, _ := strconv.ParseUint(os.Getenv("SEED"), 10, 64) // 0 without the variable
+	g := randomsql.New(seed)
+	for i := range 20 {
+		run(t, g.Script(30), "mariadb", nodes[i%2].Option(), "--comments", "--force")
+	}
+	first.Query(t, "SET wsrep_sync_wait = 1; SELECT 1")
+	want := mustRead(t, first)
+	t.Log(want)
+	for o, r := range want.definitions {
+		if r.failure != "" {
+			t.Errorf("%s: %s", o, r.failure)
+		}
+	}
+	if notReplicated := 2; len(want.rows) != want.tables-notReplicated {
+		t.Errorf("compared %s, want all but %d", want, notReplicated)
+	}
+	if difference := mustCheck(t, want, nodes[1]); difference != "" {
+		t.Errorf("the second node: %s", difference)
+	}
+	for i, node := range nodes {
+		if difference := mustCheck(t, want, replay(t, node)); difference != "" {
+			t.Errorf("the replay of the logs of node %d: %s", i+1, difference)
+		}
+	}
+}
