@@ -59,13 +59,19 @@ func TestCommands(t *testing.T) {
 	t.Parallel()
 	clitest.Check(t, newCommand, "../../packaging/man/holdfast-backup.8")
 	for args, want := range map[string]string{
-		"":                           "no command given",
-		"restore":                    "say what to restore",
-		"restore node db1":           "wrong arguments of restore: node db1",
-		"restore --yes shop.orders":  "wrong arguments of restore: shop.orders",
-		"restore node --before noon": "neither a time",
-		"find":                       "find needs one text",
-		"verify a b":                 "verify takes one backup",
+		"":                             "no command given",
+		"restore":                      "say what to restore",
+		"restore node db1":             "wrong arguments of restore: node db1",
+		"restore --yes shop.orders":    "wrong arguments of restore: shop.orders",
+		"restore node --before noon":   "neither a time",
+		"restore database":             "wrong arguments of restore: database",
+		"restore table orders":         "write DATABASE.TABLE",
+		"restore table a.b a.c --as d": "give one name, or omit --as",
+		"restore database a b --as c":  "give one name, or omit --as",
+		"restore table a.b --as=":      "--as is empty",
+		"restore cluster --as c":       "omit --as",
+		"find":                         "find needs one text",
+		"verify a b":                   "verify takes one backup",
 	} {
 		var stderr strings.Builder
 		if status := cli.Run(t.Context(), newCommand(), strings.Fields(args), io.Discard, &stderr); status != cli.ExitUsage || !strings.Contains(stderr.String(), want) {
@@ -90,7 +96,7 @@ func TestSuggestions(t *testing.T) {
 	for args, want := range map[string]string{
 		"verify --settings " + settings:                "20261220T010000Z-db2\tfull, not restored yet\n:4\n",
 		"restore --settings " + settings + " --backup": "20261220T010000Z-db2\tfull, not restored yet\n:4\n",
-		"restore": "cluster\nnode\ntable\nfiles\n:4\n",
+		"restore": "cluster\nnode\ndatabase\ntable\nfiles\n:4\n",
 	} {
 		var out strings.Builder
 		// The clock of synctest stands still while restic runs, so a slow machine cannot exceed the time limit.

@@ -14,17 +14,26 @@ import (
 )
 
 // restoreDescription is the description of "holdfast-backup restore".
-const restoreDescription = `Restores data. The argument is one of:
+const restoreDescription = `Restores data. WHAT and its names are one of:
 
 - cluster: the whole cluster
 - node: this node
-- table DATABASE.TABLE: one table
+- database NAME...: databases, with all objects in them
+- table DATABASE.TABLE...: tables, with their triggers and foreign keys
 - files DIRECTORY: the data files, for any use
 
-"restore table" writes a table of an earlier state into the running cluster. An
+"restore table" writes tables of an earlier state into the running cluster. An
 existing table is never replaced; use --as to give the restored table another
 name. A table that is restored with another name has no triggers and no foreign
-keys.
+keys. The tables get their names together, when all of them are complete. Write
+a name that has a dot in backquotes, and in single quotes for the shell.
+
+"restore database" does the same for all tables of a database, and also restores
+its sequences, views, routines and events, but no accounts or privileges. The
+database must be empty, or must not exist. With --as, the restored objects use
+the new database in place of the original one, and the events are disabled. The
+output names each object that is left out or changed. An event runs on at most
+one node. You can repeat both commands after a failure or an interruption.
 
 "restore cluster" replaces the data of the whole cluster. First, the data are
 restored beside the current ones, while the cluster serves. Then the servers of
@@ -58,14 +67,15 @@ mysql must be able to enter all directories above the new directory.
 
 No restore deletes data: see OLD DATA in holdfast-backup(8).`
 
-// restoreCommand defines "holdfast-backup restore", which restores the cluster, this node, a table, or the data
-// files into a directory.
+// restoreCommand defines "holdfast-backup restore", which restores the cluster, this node, databases, tables, or
+// the data files into a directory.
 func restoreCommand() *cobra.Command {
 	c := &cobra.Command{
-		Use:   "restore [OPTION...] cluster|node|table|files [NAME]",
-		Short: "restore the cluster, a node, a table, or the data files",
+		Use:   "restore [OPTION...] WHAT [NAME...]",
+		Short: "restore the cluster, a node, databases, tables, or the data files",
 		Long:  restoreDescription,
 		Example: "  holdfast-backup restore table shop.orders --before \"2026-12-20 05:47\"\n" +
+			"  holdfast-backup restore database shop --as shop_then --before 0-1-4711\n" +
 			"  holdfast-backup restore cluster --before 0-1-4711 --yes",
 		Args:              checkRestoreArguments,
 		ValidArgsFunction: suggestRestoreArguments,
@@ -82,7 +92,7 @@ func restoreCommand() *cobra.Command {
 	c.Flags().StringVar(&o.Backup, "backup", "", "Begin with this `BACKUP`. Without this option, the newest proven backup of this cluster "+
 		"from before the chosen point is used. A new cluster, of which no backup was ever made, uses the backups in the store if they "+
 		"are all of one cluster.")
-	c.Flags().StringVar(&o.As, "as", "", "The new `NAME` of a restored table, without its database.")
+	c.Flags().StringVar(&o.As, "as", "", "The new `NAME` of the one restored database or table. For a table, it is TABLE or DATABASE.TABLE.")
 	c.Flags().BoolVar(&o.SkipGaps, "skip-gaps", false, "Go on if the binary logs in the store have a gap. The restored data then lack the "+
 		"transactions of the gap.")
 	c.Flags().BoolVar(&o.Yes, "yes", false, "Stop the servers, and replace their data. Without this option, \"restore cluster\" and \"restore "+
@@ -94,13 +104,24 @@ func restoreCommand() *cobra.Command {
 }
 
 // checkRestoreArguments checks the arguments of "holdfast-backup restore".
-func checkRestoreArguments(_ *cobra.Command, args []string) error {
+func checkRestoreArguments(c *cobra.Command, args []string) error {
 	if len(args) == 0 {
-		return cli.Usagef("say what to restore: cluster, node, table or files")
+		return cli.Usagef("say what to restore: cluster, node, database, table or files")
 	}
-	count, known := map[string]int{string(datadir.WholeCluster): 1, string(datadir.ThisNode): 1, "table": 2, "files": 2}[args[0]]
+	as, _ := c.Flags().GetString("as") // fails only for a missing option
+	if c.Flags().Changed("as") && as == "" {
+		return cli.Usagef("--as is empty; give the new name, or omit --as")
+	}
+	if (args[0] == "table" || args[0] == "database") && len(args) > 1 {
+		_, err := restore.ParseRequest(args, as)
+		return err
+	}
+	count, known := map[string]int{string(datadir.WholeCluster): 1, string(datadir.ThisNode): 1, "files": 2}[args[0]]
 	if !known || len(args) != count {
 		return cli.Usagef("wrong arguments of restore: %s; see holdfast-backup restore --help", strings.Join(args, " "))
+	}
+	if as != "" {
+		return cli.Usagef("--as %q names a table or a database, but this restores %s; omit --as", as, args[0])
 	}
 	return nil
 }
@@ -109,7 +130,7 @@ func checkRestoreArguments(_ *cobra.Command, args []string) error {
 func suggestRestoreArguments(c *cobra.Command, args []string, word string) ([]string, cobra.ShellCompDirective) {
 	switch {
 	case len(args) == 0:
-		return []string{string(datadir.WholeCluster), string(datadir.ThisNode), "table", "files"}, cobra.ShellCompDirectiveNoFileComp
+		return []string{string(datadir.WholeCluster), string(datadir.ThisNode), "database", "table", "files"}, cobra.ShellCompDirectiveNoFileComp
 	case args[0] == "files":
 		return cli.SuggestDirectories(c, args, word)
 	}

@@ -1,0 +1,186 @@
+package transfer
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"holdfast/internal/backup/server"
+)
+
+// object is something to restore.
+type object struct {
+	entry
+	target    server.TableName
+	temporary server.TableName // of a table, or of the table of a trigger
+	text      string           // the CREATE statement, in the character set charset
+	// The session in which the object was created. A table has none.
+	sqlMode, timeZone, charset, collation, databaseCollation string
+
+	columns  []column
+	position []string // of a sequence: the next value and the number of cycles
+}
+
+// readDefinitions completes the objects, which are of one server.
+func readDefinitions(ctx context.Context, c server.Client, objects []*object) error {
+	var statements strings.Builder
+	for _, o := range objects {
+		// In its own database, a definition does not name this database without need.
+		fmt.Fprintf(&statements, "USE %s;\n", server.QuoteName(o.name.Database))
+		switch name := server.QuoteName(o.name.Table); {
+		case o.kind == sequenceKind:
+			fmt.Fprintf(&statements, "SHOW CREATE SEQUENCE %s; SELECT next_not_cached_value, cycle_count FROM %[1]s;\n", name)
+		case strings.HasPrefix(string(o.kind), "PACKAGE"):
+			fmt.Fprintf(&statements, "SET sql_mode = ORACLE; SHOW CREATE %s %s; SET sql_mode = '';\n", o.kind, name)
+		default:
+			fmt.Fprintf(&statements, "SHOW CREATE %s %s;\n", o.kind, name)
+		}
+	}
+	rows, err := query(ctx, c, statements.String())
+	if err != nil {
+		return fmt.Errorf("read the definitions in the backup: %w", err)
+	}
+	for _, o := range objects {
+		row := rows[0]
+		rows = rows[1:]
+		switch o.kind {
+		case tableKind:
+			o.text = row[1]
+		case sequenceKind:
+			o.text, o.position, rows = row[1], rows[0], rows[1:]
+		case viewKind:
+			o.text, o.charset, o.collation = row[1], row[2], row[3]
+		case eventKind:
+			o.sqlMode, o.timeZone, o.text, o.charset, o.collation, o.databaseCollation = row[1], row[2], row[3], row[4], row[5], row[6]
+		default:
+			o.sqlMode, o.text, o.charset, o.collation, o.databaseCollation = row[1], row[2], row[3], row[4], row[5]
+		}
+		if err := o.convertHeader(ctx, c); err != nil {
+			return err
+		}
+	}
+	return readColumns(ctx, c, objects)
+}
+
+// convertHeader converts the parts of a definition that SHOW CREATE prints in UTF-8, although
+// the rest is in the character set of the object.
+func (o *object) convertHeader(ctx context.Context, c server.Client) error {
+	s := split(o.text, o.sqlMode)
+	var parts []int
+	if (o.kind == eventKind || o.kind == triggerKind) && s.at(1).is("DEFINER") {
+		parts = append(parts, 3) // after: CREATE DEFINER =
+	}
+	if o.kind == eventKind {
+		parts = append(parts, s.index(0, "EVENT")+1)
+	}
+	for i := 1; o.hasComment && i < len(s); i++ {
+		if s[i-1].is("COMMENT") && s[i].class == literal {
+			parts = append(parts, i)
+			break
+		}
+	}
+	for _, i := range parts {
+		if o.canName(s[i].text) {
+			continue
+		}
+		rows, err := query(ctx, c, fmt.Sprintf("SELECT CONVERT(_utf8mb4 x'%x' USING %s);", s[i].text, server.QuoteName(o.charset)))
+		if err != nil {
+			return fmt.Errorf("read the definition of %s in the backup: %w", o.entry, err)
+		}
+		s[i].text = rows[0][0]
+	}
+	o.text = s.String()
+	return nil
+}
+
+// column is a column of a table.
+type column struct {
+	name, dataType string
+	isGenerated    bool
+	isVirtual      bool
+	isPeriod       bool // the start or the end of a version of a row
+	// SHOW CREATE TABLE rounds a FLOAT, and prints "?" for a character of four bytes. For such a
+	// column, these fields have exact literals.
+	exactDefault string
+	exactLabels  []string // of an ENUM or a SET
+}
+
+// columnsQuery lists the columns of a table.
+const columnsQuery = `SELECT %d, COLUMN_NAME, DATA_TYPE, IS_GENERATED, IFNULL(GENERATION_EXPRESSION, ''), EXTRA, COLUMN_TYPE, IFNULL(COLUMN_DEFAULT, ''),
+	CHARACTER_SET_NAME IN ('utf8mb4', 'utf16', 'utf16le', 'utf32') FROM information_schema.COLUMNS WHERE TABLE_SCHEMA = %s AND TABLE_NAME = %s ORDER BY ORDINAL_POSITION;
+`
+
+// readColumns sets the columns of the tables among the objects.
+func readColumns(ctx context.Context, c server.Client, objects []*object) error {
+	var statements strings.Builder
+	tables := map[string]*object{}
+	for i, o := range objects {
+		if o.kind == tableKind {
+			tables[fmt.Sprint(i)] = o
+			fmt.Fprintf(&statements, columnsQuery, i, server.QuoteText(o.name.Database), server.QuoteText(o.name.Table))
+		}
+	}
+	rows, err := query(ctx, c, statements.String())
+	if err != nil {
+		return fmt.Errorf("read the columns in the backup: %w", err)
+	}
+	for _, row := range rows {
+		o, col := tables[row[0]], column{name: row[1], dataType: row[2], isPeriod: row[4] == "ROW START" || row[4] == "ROW END"}
+		col.isGenerated = row[3] != "NEVER" && !col.isPeriod
+		col.isVirtual = strings.Contains(row[5], "VIRTUAL")
+		columnType, value, isWide := row[6], row[7], row[8] == "1"
+		if isWide && strings.HasPrefix(value, "'") && strings.Contains(value, "?") || col.dataType == "float" && isRounded(value) {
+			if col.exactDefault, err = readDefault(ctx, c, o.name, col); err != nil {
+				return err
+			}
+		}
+		if isWide && strings.Contains(columnType, "?") {
+			if col.exactLabels, err = readLabels(ctx, c, o.name, col, countTexts(columnType)); err != nil {
+				return err
+			}
+		}
+		o.columns = append(o.columns, col)
+	}
+	return nil
+}
+
+// isRounded reports whether a default of a FLOAT is a number that may have lost digits.
+func isRounded(value string) bool {
+	return strings.Trim(value, "0123456789.e-") == "" && strings.ContainsAny(value, "123456789")
+}
+
+// readSamples inserts rows into an empty copy of a column, and returns their values as literals.
+func readSamples(ctx context.Context, c server.Client, table server.TableName, col column, values []string) ([]string, error) {
+	sample, name := server.TableName{Database: table.Database, Table: temporaryPrefix}.Quoted(), server.QuoteName(col.name)
+	literal := "CONCAT('x''', HEX(CONCAT(" + name + ")), '''')"
+	if col.dataType == "float" {
+		literal = "CAST(" + name + " AS DOUBLE)"
+	}
+	rows, err := query(ctx, c, fmt.Sprintf("CREATE TEMPORARY TABLE %s ENGINE=InnoDB SELECT %s FROM %s LIMIT 0; INSERT INTO %[1]s (%[2]s) VALUES (%[4]s); SELECT %[5]s FROM %[1]s;",
+		sample, name, table.Quoted(), strings.Join(values, "),("), literal))
+	if err != nil {
+		return nil, fmt.Errorf("read the definition of the column %s of %s in the backup: %w", server.FormatName(col.name), table, err)
+	}
+	literals := make([]string, len(rows))
+	for i, row := range rows {
+		literals[i] = row[0]
+	}
+	return literals, nil
+}
+
+// readDefault returns the exact default of a column.
+func readDefault(ctx context.Context, c server.Client, table server.TableName, col column) (string, error) {
+	literals, err := readSamples(ctx, c, table, col, []string{"DEFAULT"})
+	return strings.Join(literals, ""), err
+}
+
+// readLabels returns the exact labels of an ENUM or a SET that has count labels.
+func readLabels(ctx context.Context, c server.Client, table server.TableName, col column, count int) ([]string, error) {
+	values := make([]string, count)
+	for i := range values {
+		if values[i] = fmt.Sprint(i + 1); col.dataType == "set" {
+			values[i] = fmt.Sprint(uint64(1) << i)
+		}
+	}
+	return readSamples(ctx, c, table, col, values)
+}
