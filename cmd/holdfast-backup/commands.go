@@ -36,6 +36,10 @@ If the floating IP moves to a node while it copies its data, the run fails.
 The node of the last backup is preferred, because only that node can make an
 incremental backup. If the backup is overdue, any other suitable node makes it.
 
+After the proof of the copy, the archived binary logs are replayed onto the
+previous proven backup, and the result is compared with the new backup. If this
+fails, the exit status is 1, but the backup stays proven.
+
 Afterwards, old backups are deleted. The newest proven chains are kept, however
 old they are; see KEEP_CHAINS in holdfast-backup(8).
 
@@ -61,7 +65,12 @@ a day; if your backups take longer, set TimeoutStartSec in a drop-in.`,
 		if ctx.Err() != nil { // a signal is no problem of the backups
 			return err
 		}
-		return cmp.Or(err, status.Reporter{Host: h}.WriteStatus(ctx, err))
+		reporter := status.Reporter{Host: h}
+		s, writeError := reporter.WriteStatus(ctx, err)
+		if err == nil {
+			reporter.PrintFindings(s)
+		}
+		return cmp.Or(err, writeError)
 	})
 }
 
@@ -73,8 +82,16 @@ func logsCommand() *cobra.Command {
 		Long: `Archives the binary logs of this node. The unit holdfast-backup-logs.timer runs
 this command every five minutes.`,
 	}, mode{inBackground: true}, func(ctx context.Context, h node.Host, _ []string, _ io.Writer) error {
-		return archive.Archiver{Host: h}.ArchiveLogs(ctx)
+		return withStatus(ctx, h, archive.Archiver{Host: h}.ArchiveLogs(ctx))
 	})
+}
+
+// withStatus writes the status file after a command, and returns the result of the command.
+func withStatus(ctx context.Context, h node.Host, result error) error {
+	if ctx.Err() != nil { // a signal is no problem of the backups
+		return result
+	}
+	return cmp.Or(result, status.Reporter{Host: h}.Refresh(ctx))
 }
 
 // listCommand defines "holdfast-backup list", which prints all backups in the store.
@@ -103,7 +120,11 @@ func printBackups(ctx context.Context, h node.Host, format string, out io.Writer
 	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(w, "BACKUP\tTIME\tKIND\tCLUSTER\tTRANSACTION\tSTATE")
 	for _, b := range c.Backups {
-		fmt.Fprintf(w, "%s\t%s\t%s\t%.8s\t%s\t%s\n", b.ID, catalog.FormatTime(b.Time), b.Kind(), b.Cluster, b.GTID, b.Proof)
+		state := b.Proof.String()
+		if b.Replay.Outcome != "" {
+			state += "; replay " + string(b.Replay.Outcome)
+		}
+		fmt.Fprintf(w, "%s\t%s\t%s\t%.8s\t%s\t%s\n", b.ID, catalog.FormatTime(b.Time), b.Kind(), b.Cluster, b.GTID, state)
 	}
 	for _, reason := range c.Unreadable {
 		fmt.Fprintln(w, reason)
@@ -132,23 +153,28 @@ func suggestBackups(c *cobra.Command) cobra.CompletionFunc {
 
 // listedBackup is a backup in the output of list --output json.
 type listedBackup struct {
-	ID          string    `json:"id"`
-	Time        time.Time `json:"time"`
-	Kind        string    `json:"kind"`
-	Node        string    `json:"node"`
-	Cluster     string    `json:"cluster"`
-	Transaction string    `json:"transaction"`
-	Proven      bool      `json:"proven"`
-	Counted     int64     `json:"counted_tables"`
-	Tables      int64     `json:"tables"`
-	Problem     string    `json:"problem,omitempty"`
+	ID           string    `json:"id"`
+	Time         time.Time `json:"time"`
+	Kind         string    `json:"kind"`
+	Node         string    `json:"node"`
+	Cluster      string    `json:"cluster"`
+	Transaction  string    `json:"transaction"`
+	Proven       bool      `json:"proven"`
+	Counted      int64     `json:"counted_tables"`
+	Tables       int64     `json:"tables"`
+	Problem      string    `json:"problem,omitempty"`
+	Replay       string    `json:"replay,omitempty"` // passed, failed or skipped
+	ReplayDetail string    `json:"replay_detail,omitempty"`
 }
 
 // backupsForJSON returns the backups for list --output json.
 func backupsForJSON(backups []catalog.Backup) []listedBackup {
 	list := []listedBackup{} // JSON has [] for an empty list, and null for nil
 	for _, b := range backups {
-		list = append(list, listedBackup{b.ID, b.Time, b.Kind(), b.Node, b.Cluster, b.GTID.String(), b.IsProven(), b.Proof.Counted, b.Proof.Tables, b.Proof.Problem})
+		list = append(list, listedBackup{
+			b.ID, b.Time, b.Kind(), b.Node, b.Cluster, b.GTID.String(), b.IsProven(), b.Proof.Counted, b.Proof.Tables, b.Proof.Problem,
+			string(b.Replay.Outcome), b.Replay.Describe(b.ID),
+		})
 	}
 	return list
 }
@@ -159,18 +185,25 @@ func statusCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "status [OPTION...]",
 		Short: "show the newest proven backup, and until when data can be restored",
-		Long: `Shows the newest proven backup of this cluster, and until when every point in
-time can be restored.
+		Long: `Shows the newest proven backup of this cluster, until when the binary logs were
+replayed as a test, and until when they are archived. Notes name what the
+backups cannot bring back.
 
-The exit status is 1 if there is no proven backup, or if the newest one is
-older than twice BACKUP_HOURS. crmbridge doctor reports the same problem, and
-the metric ha_cluster_backup_newest has the time of the newest proven backup;
-see crmbridge(8).`,
+The exit status is 1 if there is a problem:
+
+- there is no proven backup, or the newest one is older than twice BACKUP_HOURS
+- the newest backup or the last replay has failed
+- a node writes no suitable binary logs, or cannot archive them
+- the archived binary logs have a gap after the newest backup, or end more than
+  30 minutes ago
+
+crmbridge doctor reports the same problems, and the metric
+ha_cluster_backup_problems counts them; see crmbridge(8).`,
 	}
 	var format string
 	cli.AddOutput(c.Flags(), &format, "The format of the output.")
 	return onHost(c, mode{}, func(ctx context.Context, h node.Host, _ []string, out io.Writer) error {
-		return status.Reporter{Host: h}.ReportStatus(ctx, format, out)
+		return status.Reporter{Host: h}.ReportStatus(ctx, format, out, c.Flag("settings").Value.String() == node.SettingsFile)
 	})
 }
 
@@ -180,8 +213,10 @@ func verifyCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "verify [OPTION...] [BACKUP]",
 		Short: "prove a backup again with a test restore",
-		Long: `Restores a backup into a scratch server again, and checks the data. Without an
-argument, the command uses the newest backup.`,
+		Long: `Restores a backup into a scratch server again, and checks the data. Then it
+replays the archived binary logs onto the previous proven backup, and compares
+the result with this backup, unless REPLAY_EVERY is 0. Without an argument, the
+command uses the newest backup.`,
 		Example: "  holdfast-backup verify 20261220T010000Z-db2",
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) > 1 {
@@ -193,7 +228,7 @@ argument, the command uses the newest backup.`,
 	c.ValidArgsFunction = suggestBackups(c)
 	return onHost(c, mode{isLocked: true, inBackground: true}, func(ctx context.Context, h node.Host, args []string, _ io.Writer) error {
 		if len(args) == 1 {
-			return maker.Maker{Host: h}.Prove(ctx, args[0])
+			return withStatus(ctx, h, maker.Maker{Host: h}.Verify(ctx, args[0]))
 		}
 		c, err := h.Store.Read(ctx)
 		if err != nil {
@@ -202,7 +237,7 @@ argument, the command uses the newest backup.`,
 		if len(c.Backups) == 0 {
 			return errors.New("the store has no backup")
 		}
-		return maker.Maker{Host: h}.Prove(ctx, c.Backups[len(c.Backups)-1].ID)
+		return withStatus(ctx, h, maker.Maker{Host: h}.Verify(ctx, c.Backups[len(c.Backups)-1].ID))
 	})
 }
 
@@ -247,10 +282,7 @@ func printStatements(ctx context.Context, h node.Host, text string, since time.T
 			fmt.Fprintln(out, "To restore the state before one of these statements, use --before with its transaction.")
 		}
 		found = true
-		text := s.Text
-		if characters := []rune(text); len(characters) > 200 {
-			text = string(characters[:200]) + " ..."
-		}
+		text := binlog.Shorten(s.Text, 200)
 		if s.Database != "" {
 			text = s.Database + ": " + text
 		}

@@ -41,7 +41,9 @@ func TestCountedTables(t *testing.T) {
 		"list": func(ctx context.Context, format string, out io.Writer) error {
 			return printBackups(ctx, h, format, out)
 		},
-		"status": status.Reporter{Host: h}.ReportStatus,
+		"status": func(ctx context.Context, format string, out io.Writer) error {
+			return status.Reporter{Host: h}.ReportStatus(ctx, format, out, true)
+		},
 	} {
 		for format, want := range map[string][]string{"text": {"counted 120 of 140 tables"}, "json": {`counted_tables": 120`, `tables": 140`}} {
 			out.Reset()

@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -37,7 +38,7 @@ func TestGuidesHaveValidCommands(t *testing.T) {
 				args[i] = strings.Trim(arg, `"`)
 			}
 			var stderr bytes.Buffer
-			cli.Run(t.Context(), newCommand(), append(args, "--settings", settings), io.Discard, &stderr)
+			cli.Run(t.Context(), newCommand(), slices.Insert(args, 1, "--settings", settings), io.Discard, &stderr)
 			if !strings.Contains(stderr.String(), settings+" does not exist") {
 				t.Errorf("%s: holdfast-backup %s\n%s", guide, m[1], stderr.String())
 			}

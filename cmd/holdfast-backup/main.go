@@ -35,7 +35,7 @@ func newCommand() *cobra.Command {
 	}
 	root.AddCommand(
 		runCommand(), logsCommand(), listCommand(), statusCommand(), verifyCommand(), findCommand(), restoreCommand(),
-		undoCommand(), initCommand(),
+		undoCommand(), initCommand(), resticCommand(),
 	)
 	return root
 }

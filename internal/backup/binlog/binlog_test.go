@@ -5,6 +5,7 @@ import (
 	"compress/zlib"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"slices"
@@ -13,46 +14,107 @@ import (
 	"time"
 
 	"holdfast/internal/backup/binlog/binlogtest"
-	"holdfast/internal/backup/catalog"
 )
 
-// TestReadEvents: a user writes a statement with lines that look like the output of mariadb-binlog for a later
-// transaction. A restore must not end there.
-func TestReadEvents(t *testing.T) {
-	t.Parallel()
-	const forged = "alter table w comment 'x\n# at 999\n#261220  5:47:10 server id 1  end_log_pos 5 CRC32 0x1 \tGTID 1-1-999 ddl\n'"
-	format := binlogtest.Event(formatEvent, binlogtest.Number(4, 57)+"\x01") // with CRC32
-	path := binlogtest.Write(t, format,
-		binlogtest.Event(gtidListEvent, binlogtest.Number(1, 4)+binlogtest.Number(1, 4)+binlogtest.Number(1, 4)+binlogtest.Number(8, 8)),
-		binlogtest.Begin(9),
-		binlogtest.Event(queryEvent, binlogtest.Number(7, 8)+binlogtest.Number(3, 3)+binlogtest.Number(2, 2)+"\x00\x00"+"app\x00"+forged),
-		binlogtest.Begin(10),
-		binlogtest.Event(annotationEvent, "insert into w\nvalues (2,'y')"),
-		binlogtest.Event(tableEvent, binlogtest.Number(33, 8)+"\x03app\x00\x01w\x00"),
-		binlogtest.Event(23, "rows"),
-		binlogtest.Event(XIDEvent, binlogtest.Number(12, 8)),
-		binlogtest.Begin(11))
-
-	p, err := ReadPart(t.Context(), path, Part{Domain: 1, UpTo: catalog.GTID{Domain: 1, Server: 1, Seqno: 11}})
-	if got := fmt.Sprintf("from %s, offsets %d-%d, last %s", p.From, p.start, p.End, p.Last.GTID); err != nil || got != "from 1-1-8, offsets 128-0, last 1-1-10" {
-		t.Errorf("%s, %v", got, err)
+// readAll returns the header and the transactions of a file, in the words of binlogtest.Parse.
+func readAll(t *testing.T, path string) string {
+	t.Helper()
+	r, err := Open(path, 1)
+	if err != nil {
+		return err.Error()
 	}
+	defer r.Close()
+	words := []string{fmt.Sprint("^", r.From.Seqno)}
+	for {
+		tr, err := r.Next()
+		switch {
+		case errors.Is(err, io.EOF):
+			return strings.Join(words, " ")
+		case err != nil:
+			t.Fatal(err)
+		case !tr.Time.Equal(binlogtest.Time(tr.GTID.Seqno)):
+			t.Errorf("the transaction %s has a wrong time", tr)
+		case tr.IsDDL:
+			words = append(words, fmt.Sprint(tr.GTID.Seqno, "d"))
+		default:
+			words = append(words, fmt.Sprint(tr.GTID.Seqno, ":", tr.Seqno))
+		}
+	}
+}
+
+func TestReader(t *testing.T) {
+	t.Parallel()
+	for log, want := range map[string]string{
+		"^4 5 6d 7s 9:207":   "^4 5:105 6d 7:0 9:207",
+		"1 2":                "^0 1:101 2:102",
+		"^4":                 "^4",
+		"^4 local 5 local 6": "^4 5:105 6:106",
+		"^4 5 6!":            "^4 5:105",
+		"^4 5 6x 7":          "^4 5:105",
+		"encrypted":          "holdfast.000001 cannot be read, because the server wrote it with encrypt_binlog",
+	} {
+		if got := readAll(t, binlogtest.WriteAll(t, log)[0]); got != want {
+			t.Errorf("%s: %s, want %s", log, got, want)
+		}
+	}
+}
+
+func TestWriter(t *testing.T) {
+	t.Parallel()
+	var joined bytes.Buffer
+	w := NewWriter(&joined)
+	for _, path := range binlogtest.WriteAll(t, "^4 5 local 6d 7! | ^^7 8s 9") {
+		r, err := Open(path, 1)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer r.Close()
+		for tr, err := r.Next(); err == nil; tr, err = r.Next() {
+			if err := w.Copy(r, tr); err != nil {
+				t.Fatal(err)
+			}
+		}
+	}
+	path := filepath.Join(t.TempDir(), "joined")
+	if err := errors.Join(w.Flush(), os.WriteFile(path, joined.Bytes(), 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	if got, want := readAll(t, path), "^0 5:105 6d 8:0 9:109"; got != want {
+		t.Errorf("%s, want %s", got, want)
+	}
+}
+
+// findStatements returns the statements in a file.
+func findStatements(t *testing.T, path string) []string {
+	t.Helper()
 	var found []string
 	r := StatementReader{Found: func(s Statement) {
-		found = append(found, fmt.Sprintf("%s %s %s: %s", s.Transaction.Time.Format(time.DateTime), s.Transaction.GTID, s.Database, s.Text))
+		found = append(found, fmt.Sprintf("%s %s %s: %s", s.Transaction.Time.Format(time.TimeOnly), s.Transaction.GTID, s.Database, s.Text))
 	}}
-	err = ReadEvents(t.Context(), path, func(e Event) bool { r.ReadEvent(e); return true })
-	want := []string{
-		"2026-12-20 05:47:10 1-1-9 app: " + strings.Join(strings.Fields(forged), " "),
-		"2026-12-20 05:47:10 1-1-10 app: insert into w values (2,'y')",
+	if err := ReadEvents(t.Context(), path, func(e Event) bool { r.ReadEvent(e); return true }); err != nil {
+		t.Fatal(err)
 	}
-	if err != nil || !slices.Equal(found, want) {
-		t.Errorf("found\n%s\n%v, want\n%s", strings.Join(found, "\n"), err, strings.Join(want, "\n"))
-	}
+	return found
+}
 
-	encrypted := binlogtest.Write(t, format, binlogtest.Event(EncryptionEvent, ""))
-	if _, err := ReadStart(t.Context(), encrypted, 1); err == nil || !strings.Contains(err.Error(), "remove encrypt_binlog") {
-		t.Errorf("encrypted log: %v", err)
+// addRows appends a transaction that changes rows with a statement.
+func addRows(l *binlogtest.Log, number uint64, statement string) *binlogtest.Log {
+	l.Begin(number, false).Add(binlogtest.Annotation, statement).Add(binlogtest.Table, binlogtest.Number(33, 8)+"\x03app\x00\x01w\x00")
+	return l.Add(binlogtest.Rows, "row").Add(binlogtest.XID, binlogtest.Number(number+100, 8))
+}
+
+// TestForgedEvent: a user writes a statement with lines that look like the output of mariadb-binlog for a later
+// transaction. A restore must not end there.
+func TestForgedEvent(t *testing.T) {
+	t.Parallel()
+	const forged = "alter table w comment 'x\n# at 999\n#261220  5:47:10 server id 1  end_log_pos 5 CRC32 0x1 \tGTID 1-1-999 ddl\n'"
+	path := addRows(binlogtest.Parse("^8").Begin(9, true).Statement(forged), 10, "insert into w\nvalues (2,'y')").Begin(11, false).Write(t, t.TempDir(), 1)
+	if got := readAll(t, path); got != "^8 9d 10:110" {
+		t.Error(got)
+	}
+	want := []string{"12:00:09 1-1-9 app: " + strings.Join(strings.Fields(forged), " "), "12:00:10 1-1-10 app: insert into w values (2,'y')"}
+	if found := findStatements(t, path); !slices.Equal(found, want) {
+		t.Errorf("found %q, want %q", found, want)
 	}
 }
 
@@ -66,15 +128,32 @@ func TestCompressedStatement(t *testing.T) {
 	if err := errors.Join(err, w.Close()); err != nil {
 		t.Fatal(err)
 	}
-	path := binlogtest.Write(t, binlogtest.Begin(9), binlogtest.Event(compressedEvent, binlogtest.Number(7, 8)+binlogtest.Number(3, 5)+"app\x00"+"\x82\x01\x38"+text.String()))
-	if p, err := ReadPart(t.Context(), path, Part{Domain: 1}); err != nil || p.Last.GTID.Seqno != 9 {
-		t.Errorf("the last transaction is %s, %v; want 1-1-9", p.Last, err)
+	content := binlogtest.Number(7, 8) + binlogtest.Number(3, 5) + "app\x00" + "\x82\x01\x38" + text.String()
+	path := binlogtest.Parse("^8").Begin(9, true).Add(binlogtest.Compressed, content).Write(t, t.TempDir(), 1)
+	if got := readAll(t, path); got != "^8 9d" {
+		t.Error(got)
 	}
-	var found []string
-	r := StatementReader{Found: func(s Statement) { found = append(found, s.Database+": "+s.Text) }}
-	err = ReadEvents(t.Context(), path, func(e Event) bool { r.ReadEvent(e); return true })
-	if err != nil || !slices.Equal(found, []string{"app: " + drop}) {
-		t.Errorf("found %q, %v; want %q", found, err, drop)
+	if found := findStatements(t, path); !slices.Equal(found, []string{"12:00:09 1-1-9 app: " + drop}) {
+		t.Errorf("found %q; want %q", found, drop)
+	}
+}
+
+// TestDescribeTransaction: the description goes into a file that every user can read.
+func TestDescribeTransaction(t *testing.T) {
+	t.Parallel()
+	l, want := binlogtest.Parse("^4 5"), map[int64]string{}
+	want[l.Size()] = "1-1-6 CREATE USER 'ann'@'%' IDENTIFIED ..."
+	l.Begin(6, true).Statement("CREATE USER 'ann'@'%' IDENTIFIED BY 'secret'")
+	want[l.Size()] = "1-1-7 ALTER TABLE users DROP password"
+	l.Begin(7, true).Statement("ALTER TABLE users DROP password")
+	want[l.Size()+40] = "1-1-8 INSERT INTO w VALUES (1, '...', '...')"
+	addRows(l, 8, `INSERT INTO w VALUES (1, 'it''s \' secret', "secret")`)
+	want[l.Size()] = "1-1-9 a change of rows"
+	path := l.Begin(9, false).Add(binlogtest.Rows, "row").Statement("COMMIT").Write(t, t.TempDir(), 1)
+	for offset, want := range want {
+		if tr, text, err := DescribeTransaction(t.Context(), path, offset); err != nil || tr.GTID.String()+" "+text != want {
+			t.Errorf("%s %s, %v; want %s", tr.GTID, text, err, want)
+		}
 	}
 }
 
@@ -96,83 +175,5 @@ func TestBinaryLogsAreInOrder(t *testing.T) {
 	got, err := List(dir)
 	if want := []string{dir + "/b.999999", dir + "/b.1000000"}; err != nil || !slices.Equal(got, want) {
 		t.Errorf("%v, %v", got, err)
-	}
-}
-
-// parseLog returns the events of a binary log. Each word is one or a transaction:
-//
-//	5         the transaction 0-1-5
-//	1-1-9     a transaction of another domain
-//	6!        a transaction without its end
-//	list=...  the last transactions in the earlier files
-//	rotate    the end of a closed file
-//
-// They begin at the offsets 1000, 2000 and so on, and at 12:00:00, 12:00:01 and so on.
-func parseLog(words string) []Event {
-	var events []Event
-	for i, word := range strings.Fields(words) {
-		e := Event{kind: GTIDEvent, offset: int64(1000 * (i + 1)), Time: time.Date(2026, 12, 20, 12, 0, i, 0, time.UTC)}
-		if word == "rotate" {
-			e.kind = rotateEvent
-			events = append(events, e)
-			continue
-		}
-		if list, isList := strings.CutPrefix(word, "list="); isList {
-			e.kind = gtidListEvent
-			for text := range strings.SplitSeq(list, ",") {
-				if g, err := catalog.ParseGTID(text); err == nil {
-					e.list = append(e.list, g)
-				}
-			}
-			events = append(events, e)
-			continue
-		}
-		number, isHalf := strings.CutSuffix(word, "!")
-		if !strings.Contains(number, "-") {
-			number = "0-1-" + number
-		}
-		e.GTID, _ = catalog.ParseGTID(number)
-		events = append(events, e, Event{kind: tableEvent})
-		if !isHalf {
-			events = append(events, Event{kind: XIDEvent})
-		}
-	}
-	return events
-}
-
-func TestPartOfBinaryLog(t *testing.T) {
-	t.Parallel()
-	noon := time.Date(2026, 12, 20, 12, 0, 0, 0, time.UTC)
-	for _, test := range []struct {
-		name, log   string
-		after, upTo uint64
-		seconds     int // only transactions before 12:00 and so many seconds; 0: no limit
-		want        string
-	}{
-		{"all transactions", "list=0-1-4 5 6 7", 4, 0, 0, "from 4, offsets 2000-0, last 7"},
-		{"closed file", "list=0-1-4 5 6 rotate", 4, 0, 0, "from 4, offsets 2000-0, last 6"},
-		{"some transactions", "list=0-1-4 5 6 7 8", 5, 7, 0, "from 4, offsets 3000-5000, last 7"},
-		{"gaps in the GTIDs after failed statements", "list=0-1-4 5 9 10", 5, 8, 0, "from 4, offsets 0-3000, last 5"},
-		{"repeated transactions after a crash", "list=0-1-7 5 6 7 8", 7, 8, 0, "from 7, offsets 5000-0, last 8"},
-		{"transactions of another domain", "list=1-1-9,0-1-4 1-1-10 5 1-1-11 6", 4, 5, 0, "from 4, offsets 3000-5000, last 5"},
-		{"first transaction of a cluster", "list= 1 2", 0, 0, 0, "from 0, offsets 2000-0, last 2"},
-		{"empty list, as after a restore with an older server", "list= 5 6", 4, 0, 0, "from 4, offsets 2000-0, last 6"},
-		{"incomplete transaction at the end", "list=0-1-4 5 6!", 4, 0, 0, "from 4, offsets 2000-0, last 5"},
-		{"before a time", "list=0-1-4 5 6 7", 4, 7, 3, "from 4, offsets 2000-4000, last 6"},
-		{"no transaction before that time", "list=0-1-4 5 6", 4, 6, 1, "from 4, offsets 0-2000, last 0"},
-	} {
-		p := Part{After: catalog.GTID{Server: 1, Seqno: test.after}, UpTo: catalog.GTID{Server: 1, Seqno: test.upTo}}
-		if test.seconds > 0 {
-			p.Before = noon.Add(time.Duration(test.seconds) * time.Second)
-		}
-		for _, e := range parseLog(test.log) {
-			if !p.readEvent(e) {
-				break
-			}
-		}
-		p.endTransaction()
-		if got := fmt.Sprintf("from %d, offsets %d-%d, last %d", p.From.Seqno, p.start, p.End, p.Last.GTID.Seqno); got != test.want {
-			t.Errorf("%s: %s, want %s", test.name, got, test.want)
-		}
 	}
 }

@@ -2,13 +2,17 @@ package binlog
 
 import (
 	"bufio"
+	"cmp"
 	"compress/zlib"
 	"context"
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"io"
 	"os"
+	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -21,33 +25,52 @@ const (
 	stopEvent       = 3
 	rotateEvent     = 4
 	formatEvent     = 15
-	XIDEvent        = 16  // the end of a transaction
+	xidEvent        = 16  // the end of a transaction
 	tableEvent      = 19  // a table whose rows the next events change
 	annotationEvent = 160 // the statement that changes the rows in the next events
 	checkpointEvent = 161
-	GTIDEvent       = 162 // the begin of a transaction
+	gtidEvent       = 162 // the begin of a transaction
 	gtidListEvent   = 163 // the last transaction of each domain before this file
-	EncryptionEvent = 164 // the next events are encrypted
+	encryptionEvent = 164 // the next events are encrypted
 	compressedEvent = 165 // a queryEvent with a compressed text, if the server runs with log_bin_compress
 )
 
+// magic is how a binary log begins.
+const magic = "\xfebin"
+
+// The header of an event has its time, its type, the ID of the server, its length, the offset of the next
+// event, and flags.
+const (
+	headerLength = 19
+	flagsOffset  = 17
+	inUseFlag    = 1 // of a formatEvent: the server has not closed the file
+)
+
+// textLimit is how much of an event is read into memory. A statement can have a gigabyte.
+const textLimit = 16 << 20
+
+// ErrUnreadable means that a file is encrypted, or no binary log.
+var ErrUnreadable = errors.New("cannot be read")
+
 // Event is an event of a binary log.
 type Event struct {
-	kind     byte
-	Time     time.Time
-	offset   int64          // of its begin in the file
-	GTID     catalog.GTID   // of a gtidEvent
-	list     []catalog.GTID // of a gtidListEvent
-	database string         // the default database of a queryEvent, or the database of a tableEvent
-	text     string         // of a statement
+	kind   byte
+	Time   time.Time
+	offset int64 // of its begin in the file
+
+	GTID         catalog.GTID   // of a gtidEvent
+	isStandalone bool           // of a gtidEvent: one statement follows, and no commit
+	list         []catalog.GTID // of a gtidListEvent
+	xid          int64          // of an xidEvent
+	raw          []byte         // of a formatEvent: all its bytes
+	isFirst      bool           // of a formatEvent: the server had just started
+	database     string         // the default database of a queryEvent, or the database of a tableEvent
+	text         string         // of a statement
 }
 
-// String describes the begin of a transaction for a message.
-func (e Event) String() string {
-	if e.Time.IsZero() {
-		return e.GTID.String()
-	}
-	return e.GTID.String() + " of " + catalog.FormatTime(e.Time)
+// isBetweenTransactions reports whether the event cannot belong to the transaction before it.
+func (e Event) isBetweenTransactions() bool {
+	return slices.Contains([]byte{gtidEvent, rotateEvent, stopEvent, checkpointEvent, formatEvent}, e.kind)
 }
 
 // ReadEvents calls onEvent with each event of a binary log until onEvent returns false.
@@ -55,72 +78,119 @@ func (e Event) String() string {
 // The output of mariadb-binlog is not suitable for this: it has statements as they were written, and
 // any user can write a statement with lines that look like events.
 func ReadEvents(ctx context.Context, path string, onEvent func(Event) bool) error {
-	file, err := os.Open(path)
+	file, events, err := openEvents(path)
 	if err != nil {
-		return fmt.Errorf("read the binary logs: %w", err)
+		return err
 	}
 	defer file.Close()
-	mark := make([]byte, 4)
-	r := eventReader{input: bufio.NewReaderSize(file, 1<<16), offset: int64(len(mark))}
-	if _, err = io.ReadFull(r.input, mark); err == nil && string(mark) != "\xfebin" {
-		return fmt.Errorf("%s is not a binary log", path)
-	}
-	for err == nil && ctx.Err() == nil {
-		var e Event
-		switch e, err = r.next(); {
+	for ctx.Err() == nil {
+		switch e, err := events.next(); {
+		case errors.Is(err, io.EOF):
+			return nil
 		case err != nil:
-		case e.kind == EncryptionEvent:
-			return fmt.Errorf("%s is encrypted, so its transactions cannot be restored; remove encrypt_binlog from the configuration of the server, restart the server, and delete the encrypted files with PURGE BINARY LOGS", path)
+			return err
 		case !onEvent(e):
 			return nil
 		}
-	}
-	// The server may be writing an event, and a killed server may have left an incomplete one.
-	if err != nil && !errors.Is(err, io.EOF) && !errors.Is(err, io.ErrUnexpectedEOF) {
-		return fmt.Errorf("read the binary logs: %w", err)
 	}
 	return context.Cause(ctx)
 }
 
 // eventReader reads the events of a binary log.
 type eventReader struct {
+	name     string
 	input    *bufio.Reader
 	offset   int64 // of the next event
 	checksum int   // the length of the checksum at the end of each event
 }
 
-// next returns the next event. If there is no complete one, the error is io.EOF or
-// io.ErrUnexpectedEOF.
+// openEvents opens a binary log. The caller must close the file.
+func openEvents(path string) (*os.File, *eventReader, error) {
+	file, err := os.Open(path)
+	if err != nil {
+		return nil, nil, fmt.Errorf("read the binary logs: %w", err)
+	}
+	r := &eventReader{name: filepath.Base(path), input: bufio.NewReaderSize(file, 1<<16), offset: int64(len(magic))}
+	begin := make([]byte, len(magic))
+	if _, err := io.ReadFull(r.input, begin); err == nil && string(begin) != magic { // next returns the error again
+		return nil, nil, errors.Join(fmt.Errorf("%s %w, because it is not a binary log", r.name, ErrUnreadable), file.Close())
+	}
+	return file, r, nil
+}
+
+// next returns the next event, or io.EOF. The file ends at an incomplete or damaged event, because a
+// server that still writes, or has lost its power, leaves such an event. Whether transactions are lost there
+// follows from the header of the next file.
 func (r *eventReader) next() (Event, error) {
-	var header [19]byte // time, type, server ID, length, offset of the next event, flags
+	e, err := r.read()
+	switch {
+	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
+		return Event{}, io.EOF
+	case err != nil:
+		return Event{}, fmt.Errorf("read the binary logs: %w", err)
+	case e.kind == encryptionEvent:
+		return Event{}, fmt.Errorf("%s %w, because the server wrote it with encrypt_binlog", r.name, ErrUnreadable)
+	}
+	return e, nil
+}
+
+// read reads the next event, and verifies its checksum.
+func (r *eventReader) read() (Event, error) {
+	var header [headerLength]byte
 	if _, err := io.ReadFull(r.input, header[:]); err != nil {
 		return Event{}, err
 	}
-	seconds, server := binary.LittleEndian.Uint32(header[:]), binary.LittleEndian.Uint32(header[5:])
-	length := int(binary.LittleEndian.Uint32(header[9:])) - len(header)
-	if length < 0 { // after a power failure, a file can end with zeros
-		return Event{}, io.ErrUnexpectedEOF
+	number := binary.LittleEndian
+	e := Event{kind: header[4], Time: time.Unix(int64(number.Uint32(header[:])), 0).UTC(), offset: r.offset}
+	length := int(number.Uint32(header[9:])) - headerLength
+	if e.kind == formatEvent {
+		r.checksum = 0
 	}
-	e := Event{kind: header[4], Time: time.Unix(int64(seconds), 0).UTC(), offset: r.offset}
-	r.offset += int64(len(header) + length)
+	if length < r.checksum { // after a power failure, a file can end with zeros
+		return e, io.ErrUnexpectedEOF
+	}
+	r.offset += int64(headerLength + length)
+	length -= r.checksum
+	var content []byte
 	switch e.kind {
-	case formatEvent, queryEvent, compressedEvent, tableEvent, annotationEvent, GTIDEvent, gtidListEvent:
-	default:
-		_, err := r.input.Discard(length)
-		return e, err
+	case formatEvent, queryEvent, compressedEvent, tableEvent, annotationEvent, gtidEvent, gtidListEvent, xidEvent:
+		content = make([]byte, min(length, textLimit))
 	}
-	content := make([]byte, length)
 	if _, err := io.ReadFull(r.input, content); err != nil {
 		return e, err
 	}
-	if e.kind == formatEvent { // it ends with the type of the checksums (1: CRC32), and its own
-		if length >= 5 && content[length-5] == 1 {
+	if err := r.finish(crc32.Update(crc32.ChecksumIEEE(header[:]), crc32.IEEETable, content), length-len(content)); err != nil {
+		return e, err
+	}
+	if e.kind == formatEvent && len(content) >= 56 {
+		header[flagsOffset] &^= inUseFlag
+		// After the versions comes the time of the server's start. The event ends with the type of the checksums
+		// (1: CRC32), and its own.
+		e.raw, e.isFirst = append(header[:], content...), number.Uint32(content[52:]) != 0
+		if content[len(content)-5] == 1 {
 			r.checksum = 4
 		}
-		return e, nil
 	}
-	e.parse(content[:max(0, length-r.checksum)], server)
+	e.parse(content, number.Uint32(header[5:]))
 	return e, nil
+}
+
+// finish skips the rest of an event, and compares its checksum. sum is that of the bytes before.
+func (r *eventReader) finish(sum uint32, rest int) error {
+	for rest > 0 {
+		some, err := r.input.Peek(min(rest, r.input.Size()))
+		if err != nil {
+			return err
+		}
+		sum, rest = crc32.Update(sum, crc32.IEEETable, some), rest-len(some)
+		_, _ = r.input.Discard(len(some)) // they are in the buffer
+	}
+	stored, err := r.input.Peek(r.checksum)
+	if err != nil || r.checksum > 0 && binary.LittleEndian.Uint32(stored) != sum {
+		return cmp.Or(err, io.ErrUnexpectedEOF)
+	}
+	_, err = r.input.Discard(r.checksum)
+	return err
 }
 
 // parse reads the content of an event that the server with this ID has written. Of a damaged event,
@@ -128,12 +198,15 @@ func (r *eventReader) next() (Event, error) {
 func (e *Event) parse(content []byte, server uint32) {
 	number := binary.LittleEndian
 	switch {
-	case e.kind == GTIDEvent && len(content) >= 12:
+	case e.kind == gtidEvent && len(content) >= 13:
+		e.isStandalone = content[12]&1 != 0
 		e.GTID = catalog.GTID{Domain: number.Uint32(content[8:]), Server: server, Seqno: number.Uint64(content)}
 	case e.kind == gtidListEvent && len(content) >= 4:
 		for entry := content[4:]; len(entry) >= 16; entry = entry[16:] {
 			e.list = append(e.list, catalog.GTID{Domain: number.Uint32(entry), Server: number.Uint32(entry[4:]), Seqno: number.Uint64(entry[8:])})
 		}
+	case e.kind == xidEvent && len(content) >= 8:
+		e.xid = int64(number.Uint64(content))
 	case e.kind == annotationEvent:
 		e.text = string(content)
 	case e.kind == tableEvent && len(content) >= 9:
@@ -159,6 +232,6 @@ func decompress(text string) string {
 	if err != nil {
 		return ""
 	}
-	original, _ := io.ReadAll(r)
+	original, _ := io.ReadAll(io.LimitReader(r, textLimit))
 	return string(original)
 }

@@ -1,14 +1,17 @@
 package binlog
 
 import (
+	"cmp"
+	"context"
+	"regexp"
 	"strings"
 	"unicode"
 )
 
 // Statement is a statement in a binary log.
 type Statement struct {
-	Transaction Event  // its begin
-	Database    string // the default database, or that of the first table whose rows change; "": none
+	Transaction Transaction // without its seqno
+	Database    string      // the default database, or that of the first table whose rows change; "": none
 	Text        string
 }
 
@@ -21,21 +24,21 @@ type StatementReader struct {
 // ReadEvent calls found if the event completes a statement.
 func (r *StatementReader) ReadEvent(e Event) {
 	switch e.kind {
-	case GTIDEvent:
-		r.current = Statement{Transaction: e}
+	case gtidEvent:
+		r.current = Statement{Transaction: Transaction{GTID: e.GTID, Time: e.Time, IsDDL: e.isStandalone}}
 	case annotationEvent:
 		r.current.Text = e.text
 	case tableEvent, queryEvent: // only a queryEvent has a text of its own
-		s := Statement{Transaction: r.current.Transaction, Database: printable(e.database), Text: printable(r.current.Text + e.text)}
+		s := Statement{Transaction: r.current.Transaction, Database: Printable(e.database), Text: Printable(r.current.Text + e.text)}
 		if r.current.Text = ""; s.Text != "" {
 			r.Found(s)
 		}
 	}
 }
 
-// printable returns a text in one line, without control characters. Any user can write a statement
+// Printable returns a text in one line, without control characters. Any user can write a statement
 // that would otherwise look like other ones in a terminal.
-func printable(text string) string {
+func Printable(text string) string {
 	words := strings.FieldsFunc(text, func(r rune) bool { return unicode.IsSpace(r) || unicode.IsControl(r) })
 	return strings.Join(words, " ")
 }
@@ -43,4 +46,47 @@ func printable(text string) string {
 // Normalize returns a text for a search: in lower case, with single spaces and without backquotes.
 func Normalize(text string) string {
 	return strings.ToLower(strings.ReplaceAll(strings.Join(strings.Fields(text), " "), "`", ""))
+}
+
+// The parts of a statement that must not appear in an alarm: all after a word for a password, and the texts in
+// a statement that changes rows.
+var ( //nolint:gochecknoglobals // constants
+	password = regexp.MustCompile(`(?i)\b(IDENTIFIED|PASSWORD)\b.*'.*|\b(IDENTIFIED|PASSWORD)\b.*".*`)
+	literal  = regexp.MustCompile(`'([^'\\]|\\.|'')*'|"([^"\\]|\\.|"")*"`)
+)
+
+// Shorten returns a text with at most this many characters, and a mark if it had more.
+func Shorten(text string, limit int) string {
+	if characters := []rune(text[:min(len(text), 4*limit+1)]); len(characters) > limit {
+		return string(characters[:limit]) + " ..."
+	}
+	return text
+}
+
+// DescribeTransaction returns the GTID, the time and the statements of the transaction at an offset. Every user
+// can read the description in the status file, so it has neither passwords nor the texts in rows.
+func DescribeTransaction(ctx context.Context, path string, offset int64) (Transaction, string, error) {
+	const limit = 300
+	var texts []string
+	reader := StatementReader{}
+	reader.Found = func(s Statement) {
+		text := password.ReplaceAllString(s.Text, "$1$2 ...")
+		if !s.Transaction.IsDDL {
+			text = literal.ReplaceAllString(text, "'...'")
+		}
+		if len(texts) < limit && text != "COMMIT" {
+			texts = append(texts, Shorten(text, limit))
+		}
+	}
+	err := ReadEvents(ctx, path, func(e Event) bool {
+		if e.kind == gtidEvent {
+			if e.offset > offset {
+				return false
+			}
+			texts = nil
+		}
+		reader.ReadEvent(e)
+		return true
+	})
+	return reader.current.Transaction, cmp.Or(Shorten(strings.Join(texts, "; "), limit), "a change of rows"), err
 }

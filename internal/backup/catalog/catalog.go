@@ -24,6 +24,8 @@ const (
 	kindIncremental = "incremental"
 	kindProof       = "proof"
 	kindLogs        = "logs"
+	kindReplay      = "replay"
+	kindFault       = "fault"
 )
 
 // Backup is a copy of all data of one node. It is a backup in the sense of the manual only if its
@@ -46,9 +48,15 @@ type Backup struct {
 	ServerStarted int64 // in seconds since 1970
 	Version       string
 
-	Proof Proof
+	// What the backup cannot bring back, as lists for messages: the tables whose rows Galera does not
+	// replicate, and the key files of encrypted tables.
+	Unreplicated, KeyFiles string
 
-	snapshots []string // ids in the repository: the copy, then its proofs
+	Proof  Proof
+	Replay Replay
+
+	snapshots []string // ids in the repository: the copy, then its proofs and replays
+	wasProven bool     // by any of its proofs
 }
 
 // Proof is the result of a restore into a scratch server.
@@ -87,25 +95,16 @@ func (p Proof) String() string {
 // Snapshot returns the id of the copy in the repository.
 func (b Backup) Snapshot() string { return b.snapshots[0] }
 
-// Logs are the binary logs of one node. They contain all transactions after From up to To.
-type Logs struct {
-	Node     string
-	Time     time.Time // the cluster had no later transaction than To at this time; zero: unknown
-	Archived time.Time // when the snapshot was made; zero: unknown, see Read
-	Cluster  string    // uuid: a restored cluster uses the same GTIDs again
-	From, To GTID
-	Snapshot string
-}
-
 // Catalog is the content of the repository.
 type Catalog struct {
 	Backups []Backup // the oldest first
 	Logs    []Logs
+	Faults  []Fault // the oldest first
 	// Unreadable are the reasons why snapshots are not in the catalog. They must not prevent a
 	// restore.
 	Unreadable []string
 
-	orphans []string // proofs of backups that do not exist any more
+	orphans []string // proofs and replays of backups that do not exist any more
 }
 
 // clockSlack is how far the clocks of two nodes may differ.
@@ -121,7 +120,8 @@ func Read(snapshots []Snapshot, now time.Time) Catalog {
 	proofs := map[string][]Snapshot{}
 	for _, s := range snapshots {
 		tags := s.values()
-		if tags["holdfast"] != kindProof && s.Time.After(now.Add(clockSlack)) {
+		isResult := tags["holdfast"] == kindProof || tags["holdfast"] == kindReplay
+		if !isResult && s.Time.After(now.Add(clockSlack)) {
 			s.Time = time.Time{}
 		}
 		switch tags["holdfast"] {
@@ -137,7 +137,9 @@ func Read(snapshots []Snapshot, now time.Time) Catalog {
 			} else {
 				c.Logs = append(c.Logs, l)
 			}
-		case kindProof:
+		case kindFault:
+			c.Faults = append(c.Faults, readFault(s, tags))
+		case kindProof, kindReplay:
 			proofs[tags["id"]] = append(proofs[tags["id"]], s)
 		}
 	}
@@ -149,9 +151,7 @@ func Read(snapshots []Snapshot, now time.Time) Catalog {
 		b := &c.Backups[i]
 		for _, s := range proofs[b.ID] {
 			b.snapshots = append(b.snapshots, s.ID)
-			if !s.Time.Before(b.Proof.Time) {
-				b.Proof = readProof(s)
-			}
+			b.addResult(s)
 		}
 		delete(proofs, b.ID)
 	}
@@ -161,7 +161,24 @@ func Read(snapshots []Snapshot, now time.Time) Catalog {
 		}
 	}
 	c.markBrokenChains()
-	return c
+	return c.WithFaults()
+}
+
+// addResult sets the proof or the replay of a backup from a snapshot, unless the backup has a newer
+// one. A skipped replay never replaces a result.
+func (b *Backup) addResult(s Snapshot) {
+	if s.values()["holdfast"] == kindProof {
+		p := readProof(s)
+		if !p.Time.Before(b.Proof.Time) {
+			b.Proof = p
+		}
+		b.wasProven = b.wasProven || p.Problem == ""
+		return
+	}
+	r := readReplay(s)
+	if r.hasResult() == b.Replay.hasResult() && !r.Time.Before(b.Replay.Time) || r.hasResult() && !b.Replay.hasResult() {
+		b.Replay = r
+	}
 }
 
 // markBrokenChains sets the problem of the backups that cannot be restored any more, because one
@@ -198,6 +215,7 @@ func readBackup(s Snapshot, tags map[string]string) (Backup, error) {
 	b := Backup{
 		ID: tags["id"], Base: tags["base"], Node: s.Hostname, Time: s.Time, Cluster: tags["cluster"],
 		LSN: tags["lsn"], Version: tags["version"], snapshots: []string{s.ID},
+		Unreplicated: tags["unreplicated"], KeyFiles: tags["keys"],
 	}
 	var errs [5]error
 	var begun int64
@@ -222,7 +240,20 @@ func (b Backup) Tags() []string {
 	number := func(n int64) string { return strconv.FormatInt(n, 10) }
 	return tags("holdfast", b.Kind(), "id", b.ID, "base", b.Base, "begun", number(b.Begun.Unix()), "size", number(b.Size),
 		"cluster", b.Cluster, "seqno", number(b.Seqno), "gtid", b.GTID.String(), "lsn", b.LSN,
-		"started", number(b.ServerStarted), "version", b.Version)
+		"started", number(b.ServerStarted), "version", b.Version, "unreplicated", b.Unreplicated, "keys", b.KeyFiles)
+}
+
+// Notes returns a sentence for each thing that the backup cannot bring back.
+func (b Backup) Notes() []string {
+	var notes []string
+	if b.Unreplicated != "" {
+		notes = append(notes, "Galera does not replicate the rows of these tables, so the backup has only the rows that were written on "+
+			b.Node+" until then; convert the tables to InnoDB: "+b.Unreplicated)
+	}
+	if b.KeyFiles != "" {
+		notes = append(notes, "no backup contains the keys of encrypted tables, and no restore works without them; keep a copy outside of the cluster: "+b.KeyFiles)
+	}
+	return notes
 }
 
 // readProof returns the result of a restore, which is in the tags of a snapshot.
@@ -238,30 +269,6 @@ func readProof(s Snapshot) Proof {
 func (p Proof) Tags(id string) []string {
 	return tags("holdfast", kindProof, "id", id, "counted", strconv.FormatInt(p.Counted, 10),
 		"tables", strconv.FormatInt(p.Tables, 10), "problem", p.Problem)
-}
-
-// readLogs returns which binary logs a snapshot has, as its tags describe them.
-func readLogs(s Snapshot, tags map[string]string) (Logs, error) {
-	l := Logs{Node: s.Hostname, Archived: s.Time, Cluster: tags["cluster"], Snapshot: s.ID}
-	until, err1 := strconv.ParseInt(tags["until"], 10, 64)
-	if !s.Time.IsZero() {
-		l.Time = time.Unix(until, 0)
-	}
-	var err2, err3 error
-	if text := tags["from"]; text != "" {
-		l.From, err2 = ParseGTID(text)
-	}
-	l.To, err3 = ParseGTID(tags["to"])
-	if err := errors.Join(err1, err2, err3); err != nil {
-		return l, fmt.Errorf("the snapshot %s has wrong tags: %w", s.ID, err)
-	}
-	return l, nil
-}
-
-// Tags returns the tags of new logs.
-func (l Logs) Tags() []string {
-	return tags("holdfast", kindLogs, "cluster", l.Cluster, "from", l.From.String(), "to", l.To.String(),
-		"until", strconv.FormatInt(l.Time.Unix(), 10))
 }
 
 // tags returns NAME=VALUE for each pair of a name and a value, except empty values. It replaces
@@ -282,6 +289,7 @@ func tags(pairs ...string) []string {
 func (c Catalog) Of(cluster string) Catalog {
 	c.Backups = slices.DeleteFunc(slices.Clone(c.Backups), func(b Backup) bool { return b.Cluster != cluster })
 	c.Logs = slices.DeleteFunc(slices.Clone(c.Logs), func(l Logs) bool { return l.Cluster != cluster })
+	c.Faults = slices.DeleteFunc(slices.Clone(c.Faults), func(f Fault) bool { return f.Cluster != cluster })
 	return c
 }
 

@@ -16,7 +16,7 @@ func day(n float64) time.Time {
 
 // daily returns a policy with a backup each day, a full one each week, and two chains to keep.
 func daily() Policy {
-	return Policy{Interval: 24 * time.Hour, ChainTime: 7 * 24 * time.Hour, KeepChains: 2}
+	return Policy{Interval: 24 * time.Hour, ChainTime: 7 * 24 * time.Hour, KeepChains: 2, ReplayEvery: 1}
 }
 
 // store returns the catalog of a repository. Each word of text is a backup or an archive of binary logs. It begins
@@ -25,7 +25,10 @@ func daily() Policy {
 //	full, inc     a proven full or incremental backup of db2, at the GTID 1-1-N, where N is 100 times the day
 //	full?         a backup that is not proven yet
 //	full!         a backup whose proof has failed
+//	full~         a backup that was made without binary logs
 //	db1:5-9       binary logs of db1, from the GTID 1-1-5 to 1-1-9
+//	full+, full-  a proven backup whose replay has passed, or failed
+//	db1=logs      a fault of db1, of the kind after the equals sign
 //
 // An incremental backup continues the last proven backup, or the one after a slash, as in 3inc/1full. Everything is of the
 // cluster c, or of the one after an at sign, as in 2full@d.
@@ -54,6 +57,10 @@ func storeAt(t *testing.T, text string, now time.Time) Catalog {
 		if _, err := fmt.Sscanf(content, "%g%s", &n, &rest); err != nil {
 			t.Fatalf("%q: %v", word, err)
 		}
+		if node, kind, ok := strings.Cut(rest, "="); ok {
+			add(day(n), node, Fault{Kind: FaultKind(kind), Cluster: cluster, Time: day(n), Problem: "problem " + kind}.Tags())
+			continue
+		}
 		if node, span, ok := strings.Cut(rest, ":"); ok {
 			l := Logs{Cluster: cluster, Time: day(n), From: GTID{1, 1, 0}, To: GTID{1, 1, 0}}
 			if _, err := fmt.Sscanf(span, "%d-%d", &l.From.Seqno, &l.To.Seqno); err != nil {
@@ -67,6 +74,14 @@ func storeAt(t *testing.T, text string, now time.Time) Catalog {
 			LSN: "53", ServerStarted: 1000, Version: "10.11.19",
 		}
 		rest, named, _ := strings.Cut(rest, "/")
+		if outcome := map[byte]Outcome{'+': Passed, '-': Failed}[rest[len(rest)-1]]; outcome != "" {
+			add(day(n).Add(time.Hour), "db2", Replay{Outcome: outcome, From: base, Detail: "detail"}.Tags(b.ID))
+			rest = rest[:len(rest)-1]
+		}
+		rest, isWithoutLogs := strings.CutSuffix(rest, "~")
+		if isWithoutLogs {
+			b.GTID = GTID{}
+		}
 		kind := strings.TrimRight(rest, "?!")
 		if kind == "inc" {
 			b.Base = cmp.Or(named, base)
@@ -226,48 +241,6 @@ func TestBrokenChainsAreNotProven(t *testing.T) {
 		if b, err := c.Choose(time.Time{}, GTID{}); b.ID != "1full" {
 			t.Errorf("%s: chose %q, %v", text, b.ID, err)
 		}
-	}
-}
-
-func TestReplay(t *testing.T) {
-	t.Parallel()
-	for _, test := range []struct {
-		name, store string
-		to          uint64
-		want        string // or part of the error
-	}{
-		{"one node has all logs", "1full 2db1:0-200 2db2:0-190", 150, "db1:100-150"},
-		{"to the last transaction", "1full 2db1:0-200 2db2:0-190", 0, "db1:100-200"},
-		{"no later transactions", "1full", 0, ""},
-		{"to the position of the backup", "1full", 100, ""},
-		{"each node has only a part of the logs", "1full 2db1:0-150 3db2:140-260 4db3:250-400", 390, "db1:100-150 db2:150-260 db3:260-390"},
-		{"missing transactions", "1full 2db1:0-150 3db1:160-400", 390, "end at 1-1-150, before 1-1-390"},
-		{"to a position before the backup", "1full 2db1:0-200", 99, "choose an older backup"},
-	} {
-		t.Run(test.name, func(t *testing.T) {
-			t.Parallel()
-			c := store(t, test.store)
-			to := GTID{}
-			if test.to > 0 {
-				to = GTID{1, 1, test.to}
-			}
-			segments, err := c.Replay(c.Backups[0], to)
-			var got []string
-			for _, s := range segments {
-				got = append(got, fmt.Sprintf("%s:%d-%d", s.Logs.Node, s.From.Seqno, s.To.Seqno))
-			}
-			if err != nil && (test.want == "" || !strings.Contains(err.Error(), test.want)) || err == nil && strings.Join(got, " ") != test.want {
-				t.Errorf("%v: %q, want %q", err, got, test.want)
-			}
-		})
-	}
-}
-
-func TestReplayToAnotherDomain(t *testing.T) {
-	t.Parallel()
-	c := store(t, "1full 2db1:0-200")
-	if segments, err := c.Replay(c.Backups[0], GTID{11, 1, 150}); err == nil || !strings.Contains(err.Error(), "whose GTIDs begin with 1-") {
-		t.Errorf("a transaction outside of the cluster's domain: %v, %v", segments, err)
 	}
 }
 

@@ -9,7 +9,7 @@ import (
 // lock the store, because it would have to wait for a running backup.
 const restoreTime = 12 * time.Hour
 
-// Expired returns the ids of the restic snapshots to delete: of backups, proofs and binary logs. It
+// Expired returns the ids of the restic snapshots to delete: of backups, proofs, faults and binary logs. It
 // keeps the binary logs that a kept backup may need, and everything that was needed restoreTime ago. A
 // restore can still choose an expired backup until the next run deletes it, and then fails.
 func (c Catalog) Expired(p Policy, now time.Time) []string {
@@ -24,14 +24,14 @@ func (c Catalog) Expired(p Policy, now time.Time) []string {
 	}
 	var kept []Backup
 	for _, b := range c.Backups {
-		if needed[b.ID] {
+		if needed[b.ID] || c.isRecentlyRejected(b, begin) {
 			kept = append(kept, b)
 		} else {
 			expired = append(expired, b.snapshots...)
 		}
 	}
 	hasProven := slices.ContainsFunc(kept, Backup.IsProven)
-	covering := coveringLogs(c.Logs)
+	covering := coveringLogs(c.usableLogs())
 	for _, l := range c.Logs {
 		if l.Archived.After(begin) {
 			continue
@@ -41,7 +41,17 @@ func (c Catalog) Expired(p Policy, now time.Time) []string {
 			expired = append(expired, l.Snapshot)
 		}
 	}
-	return expired
+	return append(expired, c.expiredFaults(begin)...)
+}
+
+// isRecentlyRejected reports whether a backup that was proven has been unusable for a short time only,
+// because a later proof in its chain has failed. The cause can be in the node that made that proof, so
+// the operator must have time to repeat it on another node.
+func (c Catalog) isRecentlyRejected(b Backup, since time.Time) bool {
+	chain, _ := c.Chain(b) // nothing can repair a chain that lacks a backup
+	return slices.ContainsFunc(chain, func(part Backup) bool {
+		return part.wasProven && part.Proof.Problem != "" && part.Proof.Time.After(since)
+	})
 }
 
 // addNeeded adds the ids of the backups to keep, all of one cluster. These are the proven backups
@@ -112,22 +122,4 @@ func nextStart(logs []Logs, position GTID) (start GTID, ok bool) {
 		}
 	}
 	return start, ok
-}
-
-// furthest returns the logs that lead furthest from a position, the newest if there are several;
-// false if none continue from it.
-func furthest(logs []Logs, position GTID) (Logs, bool) {
-	best := Logs{To: position}
-	for _, l := range logs {
-		if l.continues(position) && l.To.Seqno > position.Seqno && l.To.Seqno >= best.To.Seqno {
-			best = l
-		}
-	}
-	return best, best.Snapshot != ""
-}
-
-// continues reports whether no transaction is missing between a position and the logs. After a
-// change of wsrep_gtid_domain_id, this is unknown.
-func (l Logs) continues(position GTID) bool {
-	return l.From.Seqno <= position.Seqno && (l.To.Domain == position.Domain || position.IsZero())
 }

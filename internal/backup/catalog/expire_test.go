@@ -81,3 +81,39 @@ func TestExpiredDuringRestore(t *testing.T) {
 		t.Errorf("expired %v on the next day, want %v", expired, want)
 	}
 }
+
+// TestFailedVerifyKeepsBackups: a node that lacks a key finds a problem in a proven backup. The next run must not delete
+// the chain before the operator can repeat the proof on another node.
+func TestFailedVerifyKeepsBackups(t *testing.T) {
+	t.Parallel()
+	full, incremental := Backup{ID: "a", Begun: day(1)}, Backup{ID: "b", Base: "a", Begun: day(2)}
+	c := Read([]Snapshot{
+		{ID: "1", Time: day(1), Tags: full.Tags()}, {ID: "2", Time: day(1), Tags: Proof{}.Tags("a")},
+		{ID: "3", Time: day(2), Tags: incremental.Tags()}, {ID: "4", Time: day(2), Tags: Proof{}.Tags("b")},
+		{ID: "5", Time: day(3), Tags: Proof{Problem: "damaged"}.Tags("a")},
+		{ID: "6", Time: day(3.1), Tags: Backup{ID: "c", Begun: day(3.1)}.Tags()}, {ID: "7", Time: day(3.1), Tags: Proof{}.Tags("c")},
+	}, day(9))
+	if expired := c.Expired(daily(), day(3.2)); len(expired) > 0 {
+		t.Errorf("expired %v, want nothing", expired)
+	}
+	if expired := c.Expired(daily(), day(4)); len(expired) != 5 {
+		t.Errorf("expired %v on the next day, want the unusable chain", expired)
+	}
+}
+
+// TestFailedReplayKeepsBackups: a replay tests the binary logs, and says nothing against the copies.
+func TestFailedReplayKeepsBackups(t *testing.T) {
+	t.Parallel()
+	c := store(t, "1full 2inc- 3full- 3db1:0-300")
+	if expired := c.Expired(daily(), day(30)); len(expired) > 0 || !c.last().IsProven() {
+		t.Errorf("expired %v; the last backup is %s", expired, c.last().Proof)
+	}
+}
+
+func TestExpiredFaults(t *testing.T) {
+	t.Parallel()
+	c := store(t, "1db1=logs 2db1=logs 2db2=logs 3db1=backup 29.9db1=backup 30db1=backup")
+	if expired := c.Expired(daily(), day(30)); !slices.Equal(expired, []string{"s0", "s3"}) {
+		t.Errorf("expired %v, want the old faults that were repeated", expired)
+	}
+}

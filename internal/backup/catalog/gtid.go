@@ -56,6 +56,12 @@ func (g GTID) Before() GTID {
 	return g
 }
 
+// Next returns the transaction that follows g.
+func (g GTID) Next() GTID {
+	g.Seqno++
+	return g
+}
+
 // String returns the text that [ParseGTID] reads; "" for the zero GTID.
 func (g GTID) String() string {
 	if g == (GTID{}) {

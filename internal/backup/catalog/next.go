@@ -12,6 +12,10 @@ type Policy struct {
 	Interval   time.Duration // between two backups
 	ChainTime  time.Duration // after it a new full backup begins a new chain
 	KeepChains int           // see Expired
+	// ReplayEvery is the number of backups from one replay of the binary logs to the next; 0: never.
+	ReplayEvery int
+	// IsWithoutLogs is true if the operator has turned the binary logs off for good.
+	IsWithoutLogs bool
 }
 
 // timerSlack is how much earlier than the day before an hourly timer may run.

@@ -1,93 +1,102 @@
 package catalog
 
 import (
-	"errors"
 	"fmt"
 	"slices"
+	"strconv"
+	"strings"
 	"time"
 )
 
-// Segment is a part of a replay: the transactions after From up to To, from the binary logs of one
-// node.
-type Segment struct {
-	Logs     Logs
-	From, To GTID
+// Outcome is how a replay has ended.
+type Outcome string
+
+// The outcomes of a replay. The values are in the store.
+const (
+	Passed  Outcome = "passed"
+	Failed  Outcome = "failed"
+	Skipped Outcome = "skipped"
+)
+
+// Replay is the test whether the previous backup and the archived binary logs lead to the data of a
+// backup. It tests the logs, so its outcome does not change whether the backup is proven.
+type Replay struct {
+	Time         time.Time
+	Outcome      Outcome // "": there was no replay
+	From         string  // the previous backup
+	Transactions int64
+	// Detail is what was compared, or why the replay has failed or was skipped.
+	Detail string
 }
 
-// Replay returns the binary logs that lead from a backup to a position; the zero GTID means as far
-// as possible. Usually, one node has all these binary logs. A node that took a full copy (SST)
-// since the backup has only the later ones.
-func (c Catalog) Replay(b Backup, to GTID) ([]Segment, error) {
+// hasResult reports whether the replay has passed or failed.
+func (r Replay) hasResult() bool { return r.Outcome == Passed || r.Outcome == Failed }
+
+// Describe returns a sentence about the replay to the backup with this id; "" if there was none.
+func (r Replay) Describe(id string) string {
+	switch r.Outcome {
+	case Passed:
+		return fmt.Sprintf("replayed %d transactions from %s to %s: %s", r.Transactions, r.From, id, r.Detail)
+	case Failed:
+		return fmt.Sprintf("the replay of the binary logs from %s to %s failed: %s", r.From, id, r.Detail)
+	case Skipped:
+		return fmt.Sprintf("the replay to %s was skipped: %s", id, r.Detail)
+	}
+	return ""
+}
+
+// readReplay returns the replay that the tags of a snapshot describe.
+func readReplay(s Snapshot) Replay {
+	tags := s.values()
+	count, _ := strconv.ParseInt(tags["transactions"], 10, 64) // for messages only
+	return Replay{Time: s.Time, Outcome: Outcome(tags["outcome"]), From: tags["from"], Transactions: count, Detail: tags["detail"]}
+}
+
+// Tags returns the tags of the replay to a backup.
+func (r Replay) Tags(id string) []string {
+	return tags("holdfast", kindReplay, "id", id, "outcome", string(r.Outcome), "from", r.From,
+		"transactions", strconv.FormatInt(r.Transactions, 10), "detail", r.Detail)
+}
+
+// ReplayBase returns the backup from which the binary logs are replayed to b, or else the reason why they
+// are not. With isForced, the replay need not be due.
+func (c Catalog) ReplayBase(b Backup, p Policy, isForced bool) (base Backup, obstacle string) {
+	c = c.Of(b.Cluster)
+	c.Backups = c.Backups[:max(0, slices.IndexFunc(c.Backups, func(other Backup) bool { return other.ID == b.ID }))]
+	base, ok := c.newestProven(func(other Backup) bool { return other.Seqno <= b.Seqno })
 	switch {
-	case b.GTID.IsZero() && to.IsZero():
-		return nil, nil
+	case p.ReplayEvery == 0:
+		return base, "REPLAY_EVERY is 0"
 	case b.GTID.IsZero():
-		return nil, fmt.Errorf("the backup %s has no GTID, because wsrep_gtid_mode was off; to restore exactly this backup, replace --before with: --backup %s", b.ID, b.ID)
-	case !to.IsZero() && to.Domain != b.GTID.Domain:
-		return nil, fmt.Errorf("%s is not a transaction of the cluster, whose GTIDs begin with %d-", to, b.GTID.Domain)
-	case !to.IsZero() && to.Seqno < b.GTID.Seqno:
-		return nil, fmt.Errorf("the last transaction in the backup %s is %s, which is later than %s; choose an older backup from: holdfast-backup list", b.ID, b.GTID, to)
+		return base, "the backup was made without binary logs"
+	case !ok:
+		return base, "the store has no earlier proven backup"
+	case base.GTID.IsZero() || base.GTID.Domain != b.GTID.Domain:
+		return base, "the previous backup was made without these binary logs"
+	case series(base.Version) != series(b.Version):
+		return base, "the previous backup was made with MariaDB " + base.Version
+	case !isForced && !c.isReplayDue(p):
+		return base, fmt.Sprintf("it is not due, because REPLAY_EVERY is %d", p.ReplayEvery)
 	}
-	logs := slices.DeleteFunc(slices.Clone(c.Logs), func(l Logs) bool { return l.Cluster != b.Cluster })
-	var segments []Segment
-	for position := b.GTID; to.IsZero() || position.Seqno < to.Seqno; {
-		next, ok := furthest(logs, position)
-		if !ok && to.IsZero() {
-			break
-		}
-		if !ok {
-			return nil, fmt.Errorf("the binary logs in the store end at %s, before %s; on the other nodes, run holdfast-backup logs, or choose an earlier point", position, to)
-		}
-		end := next.To
-		if !to.IsZero() && end.Seqno > to.Seqno {
-			end = to
-		}
-		segments = append(segments, Segment{Logs: next, From: position, To: end})
-		position = end
-	}
-	return segments, nil
+	return base, ""
 }
 
-// RecoverableUntil returns the time until which the store has all transactions since a backup. This
-// is the time of the backup if no binary logs continue it.
-func (c Catalog) RecoverableUntil(b Backup) time.Time {
-	until := b.Time
-	segments, err := c.Replay(b, GTID{})
-	if err != nil || b.GTID.IsZero() {
-		return until
-	}
-	end := b.GTID
-	if len(segments) > 0 {
-		end = segments[len(segments)-1].To
-	}
-	for _, l := range c.Logs {
-		if l.Cluster == b.Cluster && l.continues(end) && l.To.Seqno == end.Seqno && l.Time.After(until) {
-			until = l.Time
-		}
-	}
-	return until
+// isReplayDue reports whether the backup after those of the catalog needs a replay. After a failed
+// replay, the next backup does.
+func (c Catalog) isReplayDue(p Policy) bool {
+	recent := c.Backups[max(0, len(c.Backups)-p.ReplayEvery+1):]
+	return Catalog{Backups: recent}.lastReplayed().Replay.Outcome != Passed
 }
 
-// Choose returns the newest proven backup that is from before a time or from before a transaction.
-// The caller sets at most one of the two arguments. If both are zero, every proven backup is
-// suitable. The catalog must be that of one cluster; see [Catalog.Of].
-func (c Catalog) Choose(before time.Time, transaction GTID) (Backup, error) {
-	b, ok := c.newestProven(func(b Backup) bool {
-		switch {
-		case !before.IsZero():
-			return !b.Time.IsZero() && b.Time.Before(before)
-		case !transaction.IsZero():
-			return !b.GTID.IsZero() && b.GTID.Seqno < transaction.Seqno
+// lastReplayed returns the last backup whose replay has passed or failed; the zero Backup if there is none.
+func (c Catalog) lastReplayed() Backup {
+	for _, b := range slices.Backward(c.Backups) {
+		if b.Replay.hasResult() {
+			return b
 		}
-		return true
-	})
-	switch {
-	case ok:
-		return b, nil
-	case len(c.Backups) == 0:
-		return b, errors.New("the store has no backup of this cluster; to make one, run: holdfast-backup run")
-	case before.IsZero() && transaction.IsZero():
-		return b, fmt.Errorf("no backup in the store is proven; to restore the newest one into a scratch server, run: holdfast-backup verify %s", c.last().ID)
 	}
-	return b, errors.New("the store has no proven backup (tested by a restore) of this cluster from before the chosen time or transaction; to use an untested backup, or one of another cluster, add --backup with its name from: holdfast-backup list")
+	return Backup{}
 }
+
+// series returns 10.11 for 10.11.19.
+func series(version string) string { return version[:max(0, strings.LastIndex(version, "."))] }

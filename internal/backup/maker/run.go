@@ -3,18 +3,19 @@ package maker
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
 	"slices"
+	"strings"
 	"time"
 
+	"holdfast/internal/backup/archive"
+	"holdfast/internal/backup/binlog"
 	"holdfast/internal/backup/catalog"
 	"holdfast/internal/backup/disk"
 	"holdfast/internal/backup/node"
 	"holdfast/internal/backup/pacemaker"
-	"holdfast/internal/backup/scratch"
 	"holdfast/internal/backup/server"
 )
 
@@ -40,7 +41,9 @@ func (h Maker) BackUp(ctx context.Context, o Options) error {
 	}
 	if next.Action == catalog.Wait {
 		h.Printf("no backup now: %s", next.Reason)
-		return nil
+		// The unit of the binary logs does not run on a node that never had any.
+		_, err := archive.Archiver{Host: h.Host}.Update(ctx)
+		return err
 	}
 	err = h.Cluster.AcquireLock(ctx)
 	if errBusy := pacemaker.BusyError(""); errors.As(err, &errBusy) {
@@ -63,13 +66,17 @@ func (h Maker) backUpLocked(ctx context.Context, o Options) error {
 	}
 	id := next.Backup.ID
 	if next.Action != catalog.Prove {
-		if id, err = h.makeCopy(ctx, o, state, next); err != nil {
-			return err
-		}
+		id, err = h.makeCopy(ctx, o, state, next)
 	}
-	proofError := h.Prove(ctx, id)
-	if unusable := (unusableError{}); proofError != nil && !errors.As(proofError, &unusable) {
-		return proofError
+	if err == nil {
+		err = h.prove(ctx, id, false)
+	}
+	proofError := err
+	if err != nil && !errors.As(err, new(verdict)) {
+		if ctx.Err() == nil {
+			h.RecordFault(ctx, catalog.Fault{Kind: catalog.FailedBackup, Node: h.Node, Cluster: state.Cluster(), Time: time.Now(), Problem: err.Error()})
+		}
+		return err
 	}
 	c, err := h.Store.Read(ctx)
 	if err == nil {
@@ -90,6 +97,11 @@ func (h Maker) makeCopy(ctx context.Context, o Options, state server.State, next
 		ID: now.UTC().Format("20060102T150405Z-") + h.Node, Base: next.Backup.ID, Begun: now, Size: disk.Size(l.Datadir),
 		ServerStarted: source.Started, Version: source.Version,
 	}
+	omitted, err := h.Server.ReadOmissions(ctx)
+	if err != nil {
+		return "", err
+	}
+	b.Unreplicated, b.KeyFiles = formatList(omitted.UnreplicatedTables), formatList(omitted.KeyFiles)
 	h.Printf("copying the data of %s: %s, because %s", h.Node, b.Kind(), next.Reason)
 	if err := h.Server.WriteMarker(ctx, b.ID); err != nil {
 		return "", err
@@ -120,66 +132,14 @@ func (h Maker) requireNoFloatingIP(ctx context.Context) error {
 	return nil
 }
 
-// unusableError is the result of a proof that has found a problem.
-type unusableError struct{ id, problem string }
-
-func (e unusableError) Error() string {
-	return fmt.Sprintf("the backup %s cannot be used: %s; the next run makes a full backup", e.id, e.problem)
-}
-
-// Prove restores a backup from the store into a scratch server, compares the data with what the
-// cluster had, and writes the result to the store. If the data are not right, it then returns an
-// unusableError.
-func (h Maker) Prove(ctx context.Context, id string) error {
-	c, err := h.Store.Read(ctx)
-	if err != nil {
-		return err
+// formatList returns names for a message and a tag, which must stay short.
+func formatList(names []string) string {
+	const limit = 20
+	text := strings.Join(names[:min(limit, len(names))], "; ")
+	if len(names) > limit {
+		text += fmt.Sprintf("; and %d more", len(names)-limit)
 	}
-	b, ok := c.Find(id)
-	if !ok {
-		return fmt.Errorf("the store has no backup %s; see holdfast-backup list", id)
-	}
-	chain, err := c.Chain(b)
-	if err != nil {
-		return fmt.Errorf("the backup %s cannot be restored: %w", id, err)
-	}
-	h.Printf("restoring %s into a scratch server", id)
-	var proof catalog.Proof
-	err = disk.WithSpace(ctx, h.Work, b.Size*11/10, func(ctx context.Context) error {
-		proof, err = h.restoreAndCheck(ctx, chain)
-		return err
-	})
-	if err != nil {
-		return fmt.Errorf("the backup %s is in the store, but not proven, because it could not be restored here: %w", id, err)
-	}
-	text, err := json.Marshal(proof)
-	if err != nil {
-		return err
-	}
-	if err := h.Store.SaveText(ctx, "proof.json", string(text), h.Node, proof.Tags(id)); err != nil {
-		return err
-	}
-	if proof.Problem != "" {
-		return unusableError{id, proof.Problem}
-	}
-	h.Printf("%s is proven: counted %d of %d tables", id, proof.Counted, proof.Tables)
-	return nil
-}
-
-// restoreAndCheck restores the last backup of a chain into a scratch server, and returns the result
-// of the check (scratchServer.check). It stops the server again.
-func (h Maker) restoreAndCheck(ctx context.Context, chain []catalog.Backup) (catalog.Proof, error) {
-	dir := h.Directory(node.RestoredDirectory)
-	m, err := scratch.RestoreChain(ctx, h.Store, chain, dir)
-	if err != nil {
-		return catalog.Proof{}, err
-	}
-	s, err := scratch.Start(ctx, h.Runner, dir)
-	if err != nil {
-		return catalog.Proof{}, err
-	}
-	proof, err := s.Check(ctx, m, chain[len(chain)-1].ID)
-	return proof, cmp.Or(err, s.Stop())
+	return binlog.Printable(text)
 }
 
 // decide returns whether this node makes a backup now, and of which kind. Reason is set, also if

@@ -29,11 +29,11 @@ func TestReleasedSettings(t *testing.T) {
 	for text, want := range map[string]Settings{
 		string(example): {
 			Work: "/var/lib/holdfast-backup/holdfast-backup.work.db1", environment: environment,
-			Policy: catalog.Policy{Interval: 24 * time.Hour, ChainTime: 7 * 24 * time.Hour, KeepChains: 4},
+			Policy: catalog.Policy{Interval: 24 * time.Hour, ChainTime: 7 * 24 * time.Hour, KeepChains: 4, ReplayEvery: 1}, CompareBytes: 100e9,
 		},
 		edited: {
 			Work: "/srv/holdfast-backup.work.db1", environment: append(environment, "AWS_ACCESS_KEY_ID=id"),
-			Policy: catalog.Policy{Interval: 6 * time.Hour, ChainTime: 2 * 24 * time.Hour, KeepChains: 9},
+			Policy: catalog.Policy{Interval: 6 * time.Hour, ChainTime: 2 * 24 * time.Hour, KeepChains: 9, ReplayEvery: 1}, CompareBytes: 100e9,
 		},
 	} {
 		got, err := parseSettings(text, "db1")

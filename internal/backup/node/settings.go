@@ -25,9 +25,10 @@ const (
 
 // Settings is the content of the settings file.
 type Settings struct {
-	Work        string // a directory for temporary files, with room for all data
-	Policy      catalog.Policy
-	environment []string // of restic: the repository, its password file, keys for cloud storage
+	Work         string // a directory for temporary files, with room for all data
+	Policy       catalog.Policy
+	CompareBytes int64    // the size of the tables whose rows are compared after a replay
+	environment  []string // of restic: the repository, its password file, keys for cloud storage
 }
 
 // ReadSettings reads the settings file.
@@ -97,6 +98,8 @@ func parseSettings(text, hostname string) (Settings, error) {
 		return s, err
 	}
 	hours, days, chains := 24, 7, 4
+	replayEvery, compareMB, hasLogs := 1, 100_000, true
+	limits := map[string]*int{"REPLAY_EVERY": &replayEvery, "REPLAY_COMPARE_MB": &compareMB}
 	numbers := map[string]*int{"BACKUP_HOURS": &hours, "CHAIN_DAYS": &days, "KEEP_CHAINS": &chains}
 	missing := []string{"RESTIC_REPOSITORY", "RESTIC_PASSWORD_FILE"}
 	for _, a := range assignments {
@@ -105,6 +108,14 @@ func parseSettings(text, hostname string) (Settings, error) {
 		case number != nil:
 			if *number, err = strconv.Atoi(a.value); err != nil || *number < 1 || *number > 10000 {
 				return s, fmt.Errorf("line %d: %s is not a whole number of 1 or more", a.line, a.key)
+			}
+		case limits[a.key] != nil:
+			if *limits[a.key], err = strconv.Atoi(a.value); err != nil || *limits[a.key] < 0 || *limits[a.key] > 1e9 {
+				return s, fmt.Errorf("line %d: %s=%s is not a whole number from 0 to 1000000000; write the number without a unit", a.line, a.key, a.value)
+			}
+		case a.key == "BINARY_LOGS":
+			if hasLogs = strings.EqualFold(a.value, "yes"); !hasLogs && !strings.EqualFold(a.value, "no") {
+				return s, fmt.Errorf("line %d: BINARY_LOGS=%s is not supported; write yes or no", a.line, a.value)
 			}
 		case a.key == "WORK_DIRECTORY":
 			if !filepath.IsAbs(a.value) {
@@ -121,5 +132,6 @@ func parseSettings(text, hostname string) (Settings, error) {
 		return s, fmt.Errorf("the required setting %s is not set; man holdfast-backup describes it", missing[0])
 	}
 	s.Policy = catalog.Policy{Interval: time.Duration(hours) * time.Hour, ChainTime: time.Duration(days) * 24 * time.Hour, KeepChains: chains}
+	s.Policy.ReplayEvery, s.Policy.IsWithoutLogs, s.CompareBytes = replayEvery, !hasLogs, int64(compareMB)*1_000_000
 	return s, nil
 }

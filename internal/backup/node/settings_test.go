@@ -19,6 +19,9 @@ func TestParseSettings(t *testing.T) {
 	for text, want := range map[string]string{
 		"":                                "RESTIC_REPOSITORY is not set",
 		required + "KEEP_CHAINS=0":        "line 3: KEEP_CHAINS is not a whole number",
+		required + "REPLAY_EVERY=-1":      "line 3: REPLAY_EVERY=-1 is not a whole number",
+		required + "REPLAY_COMPARE_MB=5G": "without a unit",
+		required + "BINARY_LOGS=off":      "write yes or no",
 		required + "KEEP_CHAIN=1":         "line 3: there is no setting KEEP_CHAIN",
 		required + "RESTIC_REPOSITORY=/x": "line 3: RESTIC_REPOSITORY was already set in line 1",
 		required + "WORK_DIRECTORY=work":  "absolute path",

@@ -124,7 +124,9 @@ func (c cluster) AcquireLock(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, 2*pacemakerTime)
 	defer cancel()
 	if node := c.property(ctx, "holdfast-turn"); node != "" {
-		return BusyError("holdfast-cluster " + c.property(ctx, "holdfast-change") + " has not finished on " + node)
+		change := "holdfast-cluster " + c.property(ctx, "holdfast-change")
+		return BusyError(change + " has not finished on " + node + "; wait for it, or if it was interrupted, run " + change + " on " + node +
+			" again. If " + node + " is lost, replace or remove it as in the guide nodes.md")
 	}
 	create := program.Program{Command: []string{"cibadmin", "--create", "--scope", "crm_config", "--xml-text", lockElement(c.Node)}}
 	_, err := c.Run(ctx, create)

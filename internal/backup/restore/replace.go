@@ -109,8 +109,9 @@ func (h Restorer) chooseSource(ctx context.Context, kind datadir.Kind, p Point) 
 		if err != nil {
 			return source{}, err
 		}
+		c.Logs, c.Faults = nil, nil // the other nodes send the transactions since the backup
 		s, err := findSource(c.Of(uuid), p)
-		s.segments = nil // the other nodes send the transactions since the backup
+		s.catalog = catalog.Catalog{}
 		return s, err
 	}
 	s, err := h.findSource(ctx, c, p)

@@ -343,7 +343,7 @@ func TestStatusShowsOldData(t *testing.T) {
 	nodetest.StopServer(t, h.Host, h.State+"/mysql", h.State+"/binlog/holdfast")
 	var out strings.Builder
 	h.Printf = func(format string, args ...any) { fmt.Fprintf(&out, format+"\n", args...) }
-	status.Reporter{Host: h.Host}.PrintStatus(t.Context(), backup.Status{}, "")
+	status.Reporter{Host: h.Host}.PrintStatus(t.Context(), backup.Status{})
 	for _, want := range []string{"mysql.before-first, ", "mysql.before-second, ", "mysql.20261221T120000Z, ", "holdfast-20261221T120000Z, "} {
 		if strings.Count(out.String(), want) != 1 {
 			t.Errorf("the status does not contain %q once:\n%s", want, out.String())

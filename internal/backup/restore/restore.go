@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -15,6 +16,7 @@ import (
 	"holdfast/internal/backup/catalog"
 	"holdfast/internal/backup/disk"
 	"holdfast/internal/backup/node"
+	"holdfast/internal/backup/replay"
 	"holdfast/internal/backup/scratch"
 )
 
@@ -66,8 +68,8 @@ func (p Point) String() string {
 // source is what has to be restored to reach a point.
 type source struct {
 	Point
-	chain    []catalog.Backup
-	segments []catalog.Segment
+	chain   []catalog.Backup
+	catalog catalog.Catalog // with the binary logs to replay; the zero value replays none
 }
 
 // backup returns the last backup of the chain, which is the one to restore.
@@ -111,50 +113,48 @@ func findSource(c catalog.Catalog, p Point) (s source, err error) {
 	if s.chain, err = c.Chain(b); err != nil {
 		return s, err
 	}
-	if s.segments, err = c.Replay(b, p.Transaction.Before()); err != nil {
-		return s, err
-	}
-	if end := c.RecoverableUntil(b); p.Time.After(end) {
-		return s, fmt.Errorf("the store has the transactions until %s only; choose an earlier time, or restore everything until then: replace --before with: --backup %s", catalog.FormatTime(end), b.ID)
-	}
-	return s, nil
+	// The operator who names a backup without a GTID knows that no binary logs continue it.
+	s.catalog, s.SkipGaps = c, p.SkipGaps || p.Backup != "" && b.GTID.IsZero()
+	_, err = c.Route(b, s.target())
+	return s, err
+}
+
+// target returns the state to which the binary logs must lead.
+func (s source) target() catalog.Target {
+	return catalog.Target{To: s.Transaction.Before(), Before: s.Time, SkipGaps: s.SkipGaps}
 }
 
 // load restores the data of a source into a directory, and starts a server with them. It returns
-// the last transaction that the data contain.
-func (h Restorer) load(ctx context.Context, s source, directory string) (*scratch.Server, binlog.Event, error) {
-	h.Printf("restoring the backup %s to %s", s.backup().ID, directory)
-	if _, err := scratch.RestoreChain(ctx, h.Store, s.chain, directory); err != nil {
-		return nil, binlog.Event{}, err
-	}
-	restored, err := scratch.Start(ctx, h.Runner, directory)
+// the last transaction that the data contain. It reads the binary logs first, so that a gap in them
+// does not show only after hours.
+func (h Restorer) load(ctx context.Context, s source, directory string) (*scratch.Server, binlog.Transaction, error) {
+	player := replay.Player{Host: h.Host}
+	logs, err := player.Join(ctx, s.catalog, s.backup(), s.target())
 	if err != nil {
-		return nil, binlog.Event{}, err
+		return nil, logs.Last, err
 	}
-	last, err := h.replay(ctx, restored, s.backup(), s.segments, s.Time)
-	if err != nil {
-		return nil, last, cmp.Or(err, restored.Stop())
+	if s.Time.IsZero() && s.Transaction.IsZero() && len(s.catalog.Backups) > 0 {
+		h.Printf("the store has the writes until %s", catalog.FormatTime(logs.Until))
 	}
-	return restored, last, nil
+	restored, err := player.Load(ctx, s.chain, logs, directory)
+	if failure := (*replay.Failure)(nil); errors.As(err, &failure) {
+		err = fmt.Errorf("%w; the last safe point is: --backup %s --before %s; a later backup may have the later data", err, s.backup().ID, failure.Transaction.GTID)
+	}
+	return restored, logs.Last, err
 }
 
 // readNewest archives the binary logs of this node if it can, so that the store has the last
 // transactions, and returns the catalog.
 func (h Restorer) readNewest(ctx context.Context) (catalog.Catalog, error) {
-	// If the store is unreachable, this returns after answerTime. archiveLogs would take much longer.
-	if _, err := h.Store.Read(ctx); err != nil {
-		return catalog.Catalog{}, err
-	}
-	if err := (archive.Archiver{Host: h.Host}).ArchiveLogs(ctx); err != nil && ctx.Err() == nil { // this node may be the one that is damaged
-		h.Printf("continuing without the newest binary logs of this node: %v", err)
-	}
-	return h.Store.Read(ctx)
+	return archive.Archiver{Host: h.Host}.Update(ctx)
 }
 
 // restoreFiles restores the data into a directory, for any use. It does not delete the files that
 // mariadb-backup has added.
 func (h Restorer) restoreFiles(ctx context.Context, p Point, directory string) error {
-	if entries, err := os.ReadDir(directory); !filepath.IsAbs(directory) || err == nil && len(entries) > 0 {
+	entries, err := os.ReadDir(directory)
+	isNew := errors.Is(err, fs.ErrNotExist)
+	if !filepath.IsAbs(directory) || err != nil && !isNew || len(entries) > 0 {
 		return fmt.Errorf("%s is not an empty or new directory with an absolute path", directory)
 	}
 	c, err := h.readNewest(ctx)
@@ -168,7 +168,7 @@ func (h Restorer) restoreFiles(ctx context.Context, p Point, directory string) e
 	if err := os.MkdirAll(directory, 0o700); err != nil {
 		return err
 	}
-	return disk.WithSpace(ctx, directory, s.backup().Size*11/10, func(ctx context.Context) error {
+	err = disk.WithSpace(ctx, directory, s.backup().Size*11/10, func(ctx context.Context) error {
 		restored, last, err := h.load(ctx, s, directory)
 		if err == nil {
 			err = restored.Stop()
@@ -178,6 +178,16 @@ func (h Restorer) restoreFiles(ctx context.Context, p Point, directory string) e
 		}
 		return err
 	})
+	if err != nil { // incomplete data must not look usable, and the command must be repeatable
+		entries, _ := os.ReadDir(directory)
+		for _, entry := range entries {
+			err = cmp.Or(err, os.RemoveAll(filepath.Join(directory, entry.Name())))
+		}
+		if isNew {
+			_ = os.Remove(directory) // the first error is the cause
+		}
+	}
+	return err
 }
 
 // Options are the options of "restore".

@@ -63,7 +63,7 @@ func TestFindSourceWithoutBinaryLogs(t *testing.T) {
 	if _, err := findSource(c, Point{Time: made.Add(time.Hour)}); err == nil || !strings.Contains(err.Error(), "with: --backup a") {
 		t.Errorf("a time after the backup: %v", err)
 	}
-	if s, err := findSource(c, Point{Backup: "a"}); err != nil || len(s.segments) > 0 {
+	if s, err := findSource(c, Point{Backup: "a"}); err != nil || s.backup().ID != "a" {
 		t.Errorf("the backup itself: %+v, %v", s, err)
 	}
 	for _, at := range []time.Time{made, made.Add(-time.Hour)} {

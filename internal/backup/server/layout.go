@@ -4,9 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
 	"strconv"
 	"strings"
+	"time"
 
 	"holdfast/internal/program"
 )
@@ -25,6 +27,21 @@ const (
 	OldDatadir = ".[0-9]*T*Z" // after the path of datadir
 	OldLogs    = "*-*T*Z"
 )
+
+// Votes returns when the galera agent has last set the data of this node aside, because the other nodes had outvoted
+// it. The name of the directory ends with that time.
+func (l Layout) Votes() []time.Time {
+	var votes []time.Time
+	for _, parent := range []string{".holdfast-inconsistent.sst", ".snapshot"} { // with mariabackup, and with rsync
+		entries, _ := os.ReadDir(filepath.Join(l.Datadir, parent)) // it is normally missing
+		for _, entry := range entries {
+			if at, err := time.Parse("holdfast-20060102T150405Z", entry.Name()); err == nil {
+				votes = append(votes, at)
+			}
+		}
+	}
+	return votes
+}
 
 // ReadLayout reads the variables of the server or, if the server does not run, its option files.
 func (c Client) ReadLayout(ctx context.Context) (Layout, error) {

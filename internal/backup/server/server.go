@@ -28,24 +28,6 @@ func (c Client) ReadCluster(ctx context.Context, datadir string) (uuid string, i
 	return grastate.Position.UUID, false, err
 }
 
-// LastTransaction returns the last transaction in the binary logs of the server, and a time until
-// which the cluster has committed no later one. If this node has lost the other nodes, the time is
-// zero.
-func (c Client) LastTransaction(ctx context.Context, domain uint32) (catalog.GTID, time.Time, error) {
-	now := time.Now()
-	// This waits until the server has applied all transactions that were committed on other nodes.
-	// A node that has lost the others refuses, and may have the only copy of its last transactions.
-	if _, err := c.Query(ctx, "SET SESSION wsrep_sync_wait = 1; SELECT 1;"); err != nil {
-		now = time.Time{}
-	}
-	rows, err := c.Query(ctx, "SELECT @@gtid_binlog_pos;")
-	if err != nil {
-		return catalog.GTID{}, now, fmt.Errorf("read the last GTID of the binary logs: %w", err)
-	}
-	last, err := catalog.FindGTID(rows[0][0], domain)
-	return last, now, err
-}
-
 // queryTime limits a short statement.
 const queryTime = time.Minute
 

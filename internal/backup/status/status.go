@@ -6,10 +6,12 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"holdfast/cli"
 	"holdfast/crmbridge/backup"
+	"holdfast/internal/backup/archive"
 	"holdfast/internal/backup/catalog"
 	"holdfast/internal/backup/datadir"
 	"holdfast/internal/backup/disk"
@@ -17,39 +19,41 @@ import (
 	"holdfast/internal/backup/server"
 )
 
-// ReportStatus prints the state of the backups, as text or json. If there is no proven backup, or the newest
-// one is too old, the error only has the exit status.
-func (h Reporter) ReportStatus(ctx context.Context, format string, out io.Writer) error {
-	c, err := h.Store.Read(ctx)
+// ReportStatus prints the state of the backups, as text or json. If there is a problem, the error only has the
+// exit status. With updatesFile, it also writes the status file, so that its readers report the same.
+func (h Reporter) ReportStatus(ctx context.Context, format string, out io.Writer, updatesFile bool) error {
+	s, err := h.read(ctx)
+	if updatesFile && ctx.Err() == nil {
+		_ = h.write(s) // the state is of use without the file, too
+	}
 	if err != nil {
 		return h.AddRestoration(err)
 	}
-	now := time.Now()
-	s := h.BackupStatus(ctx, c, now)
-	finding := s.Finding(now)
 	if format == "json" {
 		err = cli.PrintJSON(out, s)
 	} else {
-		h.PrintStatus(ctx, s, finding)
+		h.PrintStatus(ctx, s)
 	}
-	if err == nil && finding != "" {
+	if err == nil && len(s.Findings(s.Checked)) > 0 {
 		err = &cli.Failure{Status: cli.ExitFailed}
 	}
 	return err
 }
 
-// PrintStatus prints the status as text. finding describes what needs attention; "" if nothing
-// does.
-func (h Reporter) PrintStatus(ctx context.Context, s backup.Status, finding string) {
+// PrintStatus prints the status as text.
+func (h Reporter) PrintStatus(ctx context.Context, s backup.Status) {
 	if s.Newest != "" {
 		h.Printf("newest proven backup: %s, made %s, counted %d of %d tables", s.Newest, catalog.FormatTime(s.NewestTime), s.NewestCounted, s.NewestTables)
 		h.Printf("proven chains in the store: %d", s.Chains)
 	}
-	switch {
-	case !s.RecoverableUntil.IsZero():
-		h.Printf("every point in time can be restored until %s", catalog.FormatTime(s.RecoverableUntil))
-	case s.Newest != "":
-		h.Printf("writes after the newest proven backup cannot be restored, because the store does not have the binary logs that follow this backup; see BINARY LOGS in holdfast-backup(8)")
+	if !s.ReplayedUntil.IsZero() {
+		h.Printf("the binary logs were replayed until %s", catalog.FormatTime(s.ReplayedUntil))
+	}
+	if s.Replay != "" && !slices.Contains(s.Alarms, s.Replay) {
+		h.Printf("%s", s.Replay)
+	}
+	if !s.RecoverableUntil.IsZero() {
+		h.Printf("later writes are archived until %s; the next replay tests them", catalog.FormatTime(s.RecoverableUntil))
 	}
 	last, err := h.ReadRestoration()
 	if err == nil && last.IsUnfinished() {
@@ -58,27 +62,60 @@ func (h Reporter) PrintStatus(ctx context.Context, s backup.Status, finding stri
 	for _, directory := range h.oldData(ctx, last) {
 		h.Printf("old data: %s, %s", directory, disk.FormatBytes(disk.Size(directory)))
 	}
-	if finding != "" {
+	h.PrintFindings(s)
+}
+
+// PrintFindings prints what the backups cannot bring back, and then the problems.
+func (h Reporter) PrintFindings(s backup.Status) {
+	for _, note := range s.Notes {
+		h.Printf("note: %s", note)
+	}
+	if finding := s.Finding(s.Checked); finding != "" {
 		h.Printf("PROBLEM: %s; journalctl -u holdfast-backup on each node shows why", finding)
+	}
+	for _, alarm := range s.Alarms {
+		h.Printf("PROBLEM: %s", alarm)
 	}
 }
 
-// WriteStatus writes the status file after a run. runError is the result of the run, which the
-// file contains. WriteStatus returns an error only if it cannot write the file.
-func (h Reporter) WriteStatus(ctx context.Context, runError error) error {
-	path := h.StateFile(filepath.Base(backup.StatusFile))
-	var s backup.Status
-	if c, err := h.Store.Read(ctx); err == nil {
-		s = h.BackupStatus(ctx, c, time.Now())
-	} else if text, err := os.ReadFile(path); err == nil { // then the last state of the store is still of use
-		_ = json.Unmarshal(text, &s)
-	}
-	s.Problem = ""
-	if runError != nil {
+// WriteStatus writes the status file after a run, and returns the status. runError is the result of the run,
+// which the file contains. WriteStatus returns an error only if it cannot write the file.
+func (h Reporter) WriteStatus(ctx context.Context, runError error) (backup.Status, error) {
+	s, _ := h.read(ctx) // the status has the error
+	if s.Problem = ""; runError != nil {
 		s.Problem = runError.Error()
 	}
-	return disk.WriteJSON(path, s, 0o644) // other programs read it, also those that do not run as root
+	return s, h.write(s)
 }
+
+// Refresh writes the status file after another command than run. It returns an error only if it cannot write the file.
+func (h Reporter) Refresh(ctx context.Context) error {
+	s, _ := h.read(ctx) // the status has the error
+	return h.write(s)
+}
+
+// read returns the status, with the result of the last run. If the store is not available, it returns the last
+// status, which is still of use, with the error as its alarm.
+func (h Reporter) read(ctx context.Context) (backup.Status, error) {
+	c, err := archive.Archiver{Host: h.Host}.Inspect(ctx)
+	var last backup.Status
+	if text, err := os.ReadFile(h.path()); err == nil {
+		_ = json.Unmarshal(text, &last) // the next write replaces a damaged file
+	}
+	if err != nil {
+		last.Alarms = []string{err.Error()}
+		return last, err
+	}
+	s := h.BackupStatus(ctx, c, time.Now())
+	s.Problem = last.Problem
+	return s, nil
+}
+
+// write replaces the status file. Other programs read it, also those that do not run as root.
+func (h Reporter) write(s backup.Status) error { return disk.WriteJSON(h.path(), s, 0o644) }
+
+// path returns the path of the status file.
+func (h Reporter) path() string { return h.StateFile(filepath.Base(backup.StatusFile)) }
 
 // BackupStatus returns the state of the backups of this cluster. If the cluster is unknown, or new,
 // these are all backups in the store.

@@ -17,7 +17,7 @@ func TestStatusFileContainsProblem(t *testing.T) {
 	if err := disk.WriteJSON(path, backup.Status{Newest: "a"}, 0o644); err != nil {
 		t.Fatal(err)
 	}
-	if err := (Reporter{Host: h}).WriteStatus(t.Context(), errors.New("no space")); err != nil {
+	if _, err := (Reporter{Host: h}).WriteStatus(t.Context(), errors.New("no space")); err != nil {
 		t.Fatal(err)
 	}
 	var s backup.Status

@@ -128,9 +128,13 @@ func (s Store) Save(ctx context.Context, dir, node string, tags []string, exclud
 	return s.backUp(ctx, dir, "", append(args, ".")...)
 }
 
-// SaveText stores a text as a file.
-func (s Store) SaveText(ctx context.Context, name, text, node string, tags []string) error {
-	_, err := s.backUp(ctx, "", text, "--host", node, "--tag", strings.Join(tags, ","), "--stdin", "--stdin-filename", name)
+// SaveRecord stores a result, whose tags have all that is read again. The file with its JSON is for people.
+func (s Store) SaveRecord(ctx context.Context, name string, record any, node string, tags []string) error {
+	text, err := json.Marshal(record)
+	if err != nil {
+		return err
+	}
+	_, err = s.backUp(ctx, "", string(text), "--host", node, "--tag", strings.Join(tags, ","), "--stdin", "--stdin-filename", name)
 	return err
 }
 
@@ -213,15 +217,16 @@ func (s Store) Load(ctx context.Context, snapshot, dir string, included ...strin
 	return nil
 }
 
-// file is a file in a snapshot.
-type file struct {
+// File is a file in a snapshot.
+type File struct {
 	Type     string    `json:"type"`
 	Name     string    `json:"name"`
+	Path     string    `json:"path"`
 	Modified time.Time `json:"mtime"`
 }
 
-// ListFiles lists the files of a snapshot.
-func (s Store) ListFiles(ctx context.Context, snapshot string) ([]file, error) {
+// ListFiles lists the files of a snapshot, without those in its directories.
+func (s Store) ListFiles(ctx context.Context, snapshot string) ([]File, error) {
 	var out string
 	err := s.repeat(ctx, func(ctx context.Context) (err error) {
 		out, err = s.restic(ctx, "", "", "ls", "--json", "--no-lock", snapshot)
@@ -230,13 +235,13 @@ func (s Store) ListFiles(ctx context.Context, snapshot string) ([]file, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read from the backup store %s: %w", s.Location(), err)
 	}
-	var files []file
+	var files []File
 	for line := range strings.Lines(out) {
-		var f file
+		var f File
 		if err := json.Unmarshal([]byte(line), &f); err != nil {
 			return nil, fmt.Errorf("read the file list from restic: %w", err)
 		}
-		if f.Type == "file" {
+		if f.Type == "file" && strings.Count(f.Path, "/") <= 1 {
 			files = append(files, f)
 		}
 	}

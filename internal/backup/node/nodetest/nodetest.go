@@ -9,7 +9,6 @@ import (
 
 	"holdfast/agents/galera/bootstrap"
 	"holdfast/agents/galera/wsrep"
-	"holdfast/internal/backup/binlog"
 	"holdfast/internal/backup/binlog/binlogtest"
 	"holdfast/internal/backup/catalog"
 	"holdfast/internal/backup/datadir"
@@ -23,7 +22,7 @@ import (
 func WriteServerLogs(t *testing.T, h node.Host) {
 	t.Helper()
 	datadir := filepath.Join(h.State, "mysql")
-	log := binlogtest.Write(t, binlogtest.Begin(7), binlogtest.Event(binlog.XIDEvent, binlogtest.Number(12, 8)))
+	log := binlogtest.WriteAll(t, "^6 7")[0]
 	StopServer(t, h, datadir, strings.TrimSuffix(log, ".000001"))
 	disktest.Fill(t, datadir)
 	state := wsrep.Grastate{Version: "2.1", Position: bootstrap.Position{UUID: "11111111-fc38-11f1-9c51-ef55fef3b67a"}}

@@ -1,0 +1,148 @@
+package archive
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"time"
+
+	"holdfast/internal/backup/binlog"
+	"holdfast/internal/backup/catalog"
+	"holdfast/internal/backup/server"
+)
+
+// header is what the begin of a binary log states.
+type header struct {
+	number       int
+	from         catalog.GTID
+	created      time.Time
+	isFirst      bool // after a start of the server
+	isUnreadable bool
+}
+
+// readHeaders returns the header of each file.
+func readHeaders(files []string, domain uint32) ([]header, error) {
+	headers := make([]header, len(files))
+	for i, file := range files {
+		r, err := binlog.Open(file, domain)
+		if headers[i] = (header{number: binlog.Number(file), isUnreadable: true}); errors.Is(err, binlog.ErrUnreadable) {
+			continue
+		}
+		if err != nil {
+			return nil, err
+		}
+		headers[i] = header{number: binlog.Number(file), from: r.From, created: r.Created, isFirst: r.IsFirst}
+		_ = r.Close() // it was only read
+	}
+	return headers, nil
+}
+
+// firstUnbroken returns the first of the newest files in which the server has logged all transactions;
+// len(headers) if there is none. unsuitable is when the server was last seen without suitable logs, or zero.
+// If the first file follows that time, isAfterPause is true: its header still has the position from before.
+func firstUnbroken(headers []header, unsuitable time.Time) (first int, isAfterPause bool) {
+	for i, h := range headers {
+		if h.isUnreadable {
+			first = i + 1
+		} else if i > 0 && h.number != headers[i-1].number+1 {
+			first = i
+		}
+	}
+	if unsuitable.IsZero() {
+		return first, false
+	}
+	isLater := func(h header) bool { return !h.created.Before(unsuitable.Truncate(time.Second)) }
+	if i := slices.IndexFunc(headers[first:], func(h header) bool { return h.isFirst && isLater(h) }); i >= 0 {
+		return first + i, true
+	}
+	if first < len(headers) && isLater(headers[first]) { // the server has deleted its first file
+		return first, false
+	}
+	return len(headers), false
+}
+
+// readRange returns which transactions the binary logs have without a break, and the first file with them.
+// unsuitableSince is [catalog.Catalog.UnsuitableSince] for this node.
+func readRange(ctx context.Context, files []string, state server.LogState, unsuitableSince func(catalog.GTID) time.Time) (l catalog.Logs, first int, err error) {
+	headers, err := readHeaders(files, state.Domain)
+	if err != nil {
+		return l, 0, err
+	}
+	first, isAfterPause := firstUnbroken(headers, unsuitableSince(headers[0].from))
+	if first == len(files) {
+		return l, 0, errors.New("the newest binary log is encrypted or filtered; start the server with suitable options, see BINARY LOGS in man holdfast-backup")
+	}
+	l = catalog.Logs{Cluster: state.Cluster, From: headers[first].from, To: headers[len(files)-1].from, Time: state.Time, Applied: state.Applied}
+	if state.Logged.Seqno > l.To.Seqno {
+		l.To = state.Logged
+	}
+	if err := readEnd(ctx, files[first:], state.Domain, &l); err != nil {
+		return l, 0, err
+	}
+	if l.To.IsZero() {
+		return l, 0, fmt.Errorf("the binary logs have no transaction with the GTID domain of the cluster (wsrep_gtid_domain_id=%d); if you have just enabled binary logs, run the command again after the next write to the cluster", state.Domain)
+	}
+	if !isAfterPause && !l.From.IsZero() {
+		return l, first, nil
+	}
+	var oldest binlog.Transaction
+	for i := first; i < len(files) && oldest.GTID.IsZero() && err == nil; i++ {
+		err = readTransactions(ctx, files[i], state.Domain, func(t binlog.Transaction) bool {
+			oldest = t
+			return false
+		})
+	}
+	if l.From = oldest.GTID.Before(); oldest.GTID.IsZero() { // the cluster may be far beyond the position in the header
+		l.From, l.Time = l.To, time.Time{}
+	}
+	return l, first, err
+}
+
+// readEnd completes To, Last and Time from the last transactions in the files.
+func readEnd(ctx context.Context, files []string, domain uint32, l *catalog.Logs) error {
+	var newest binlog.Transaction
+	// A server that has just started leaves empty files.
+	for i := len(files) - 1; i >= 0 && l.Last.Number == 0; i-- {
+		err := readTransactions(ctx, files[i], domain, func(t binlog.Transaction) bool {
+			if t.GTID.Seqno > newest.GTID.Seqno {
+				newest = t
+			}
+			if t.Seqno > 0 && t.GTID.Seqno > l.Last.Number {
+				l.Last = catalog.Position{Number: t.GTID.Seqno, Seqno: t.Seqno}
+			}
+			return true
+		})
+		if err != nil {
+			return err
+		}
+	}
+	if newest.GTID.Seqno > l.To.Seqno {
+		l.To = newest.GTID
+	}
+	if l.Time.IsZero() && !newest.Time.After(time.Now()) {
+		l.Time = newest.Time
+	}
+	return nil
+}
+
+// readTransactions calls found with each transaction of the cluster in a file, until found returns false.
+func readTransactions(ctx context.Context, path string, domain uint32, found func(binlog.Transaction) bool) error {
+	r, err := binlog.Open(path, domain)
+	if err != nil {
+		return err
+	}
+	defer r.Close()
+	for ctx.Err() == nil {
+		switch t, err := r.Next(); {
+		case errors.Is(err, io.EOF):
+			return nil
+		case err != nil:
+			return err
+		case !found(t):
+			return nil
+		}
+	}
+	return context.Cause(ctx)
+}

@@ -1,0 +1,132 @@
+package binlog
+
+import (
+	"bufio"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"time"
+
+	"holdfast/internal/backup/catalog"
+)
+
+// Transaction is a complete transaction in a binary log.
+type Transaction struct {
+	GTID catalog.GTID
+	Time time.Time
+	// Seqno is Galera's position of the transaction, which the server writes into the event that commits it.
+	// It is 0 if there is no such event, as for DDL.
+	Seqno int64
+	// IsDDL is true for a single statement that needs no commit.
+	IsDDL      bool
+	start, end int64 // offsets in the file
+}
+
+// String describes the transaction for a message.
+func (t Transaction) String() string {
+	if t.Time.IsZero() {
+		return t.GTID.String()
+	}
+	return t.GTID.String() + " of " + catalog.FormatTime(t.Time)
+}
+
+// Reader reads the transactions of one GTID domain from a binary log.
+type Reader struct {
+	// From is the last transaction that the server had logged before it began the file. Its number is 0
+	// if there was none.
+	From catalog.GTID
+	// Created is when the server began the file, and IsFirst is true if it had just started.
+	Created time.Time
+	IsFirst bool
+
+	file    *os.File
+	events  *eventReader
+	domain  uint32
+	format  []byte // the event that describes how to read all others
+	pending Event  // the first event that belongs to no transaction before it
+	err     error  // why there is no pending event
+}
+
+// Open opens a binary log, and reads its header.
+func Open(path string, domain uint32) (*Reader, error) {
+	file, events, err := openEvents(path)
+	if err != nil {
+		return nil, err
+	}
+	r := &Reader{file: file, events: events, domain: domain}
+	for r.advance(); r.err == nil && r.pending.kind != gtidEvent; r.advance() {
+		if r.pending.kind == formatEvent {
+			r.format, r.Created, r.IsFirst = r.pending.raw, r.pending.Time, r.pending.isFirst
+		}
+		for _, g := range r.pending.list { // the last one of each domain is the newest
+			if g.Domain == domain {
+				r.From = g
+			}
+		}
+	}
+	if r.err != nil && !errors.Is(r.err, io.EOF) {
+		return nil, errors.Join(r.err, file.Close())
+	}
+	return r, nil
+}
+
+// Close closes the file.
+func (r *Reader) Close() error { return r.file.Close() }
+
+// advance reads the next event.
+func (r *Reader) advance() { r.pending, r.err = r.events.next() }
+
+// Next returns the next transaction, or io.EOF. It ignores an incomplete transaction, which a server that
+// still writes, or was killed, leaves at the end of the file.
+func (r *Reader) Next() (Transaction, error) {
+	for r.err == nil {
+		first := r.pending
+		t := Transaction{GTID: first.GTID, Time: first.Time, IsDDL: first.isStandalone, start: first.offset}
+		isComplete := false
+		for r.advance(); r.err == nil && !r.pending.isBetweenTransactions(); r.advance() {
+			e := r.pending
+			if t.end = r.events.offset; e.kind == xidEvent {
+				t.Seqno = e.xid
+			}
+			isComplete = isComplete || e.kind == xidEvent || e.kind == queryEvent && (t.IsDDL || e.text == "COMMIT" || e.text == "ROLLBACK")
+		}
+		if first.kind == gtidEvent && t.GTID.Domain == r.domain && t.end > 0 && (isComplete || r.err == nil) {
+			return t, nil
+		}
+	}
+	return Transaction{}, r.err
+}
+
+// Writer writes a binary log with transactions from other ones.
+type Writer struct {
+	output *bufio.Writer
+	format []byte // the last one that was written
+	size   int64
+}
+
+// NewWriter begins a binary log. The caller must call Flush.
+func NewWriter(output io.Writer) *Writer {
+	w := &Writer{output: bufio.NewWriterSize(output, 1<<16)}
+	_, _ = w.output.WriteString(magic) // Flush returns the error
+	return w
+}
+
+// Copy appends a transaction that a reader has returned.
+func (w *Writer) Copy(r *Reader, t Transaction) error {
+	if string(w.format) != string(r.format) {
+		w.format = r.format
+		_, _ = w.output.Write(r.format) // the next write returns the error
+	}
+	n, err := io.CopyN(w.output, io.NewSectionReader(r.file, t.start, t.end-t.start), t.end-t.start)
+	if w.size += n; err != nil {
+		return fmt.Errorf("copy the transaction %s: %w", t.GTID, err)
+	}
+	return nil
+}
+
+// Size returns the number of bytes in the transactions.
+func (w *Writer) Size() int64 { return w.size }
+
+// Flush writes all buffered data.
+func (w *Writer) Flush() error { return w.output.Flush() }

@@ -1,0 +1,56 @@
+package history
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"holdfast/internal/backup/binlog"
+	"holdfast/internal/backup/catalog"
+)
+
+// Result describes the joined transactions.
+type Result struct {
+	Files []string // binary logs with exactly these transactions
+	Count int64
+	// Last is the last transaction, which is that of the backup if there is no later one.
+	Last binlog.Transaction
+	// Until is the time whose newest state the store has.
+	Until time.Time
+
+	holes     uint64           // numbers that the logs of several nodes lack
+	unchecked uint64           // numbers that one log lacks, without another log for that time
+	borrowed  map[string]int64 // transactions that fill holes, by their node
+	gaps      []catalog.Gap    // that were skipped
+	ignored   []string         // why archives were not used
+	isOld     bool             // an archive is from an earlier release
+}
+
+// WithoutLogs returns the result before the first transaction of a route.
+func WithoutLogs(base catalog.Backup, route catalog.Route) Result {
+	return Result{Last: binlog.Transaction{GTID: base.GTID}, Until: route.Until, gaps: route.Gaps, borrowed: map[string]int64{}}
+}
+
+// Notes returns what an operator should know about the result, a sentence each.
+func (r Result) Notes() []string {
+	notes := slices.Clone(r.ignored)
+	if r.isOld {
+		notes = append(notes, "note: an earlier release has archived some of these binary logs without Galera's position, so they are joined by their GTIDs")
+	}
+	for _, node := range slices.Sorted(maps.Keys(r.borrowed)) {
+		notes = append(notes, fmt.Sprintf("took %d transactions from the binary logs of %s, because those of another node lack them", r.borrowed[node], node))
+	}
+	if r.holes > 0 {
+		notes = append(notes, fmt.Sprintf("%d GTIDs are in no binary log, as is usual after failed statements", r.holes))
+	}
+	if r.unchecked > 0 {
+		notes = append(notes, fmt.Sprintf("WARNING: %d GTIDs are in no binary log, and the store has the logs of only one node for that time. "+
+			"This is usual after failed statements, but the restored data lack what that node wrote with sql_log_bin=0; "+
+			"to be sure, first run on another node: holdfast-backup logs", r.unchecked))
+	}
+	for _, g := range r.gaps {
+		notes = append(notes, fmt.Sprintf("WARNING: the restored data lack the transactions in a gap after %s (%s)", catalog.FormatTime(g.Since), g.Cause))
+	}
+	return notes
+}

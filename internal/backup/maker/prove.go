@@ -1,0 +1,177 @@
+package maker
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+
+	"holdfast/internal/backup/archive"
+	"holdfast/internal/backup/catalog"
+	"holdfast/internal/backup/compare"
+	"holdfast/internal/backup/disk"
+	"holdfast/internal/backup/node"
+	"holdfast/internal/backup/replay"
+	"holdfast/internal/backup/scratch"
+)
+
+// verdict is a problem that a proof has found, and has written to the store.
+type verdict string
+
+func (v verdict) Error() string { return string(v) }
+
+// Verify proves a backup again, and replays the binary logs that lead to it.
+func (h Maker) Verify(ctx context.Context, id string) error { return h.prove(ctx, id, true) }
+
+// prove tests a backup, and then the binary logs that lead to it, and writes both results to the store. If one
+// has found a problem, the error is a verdict. With isForced, the replay need not be due.
+func (h Maker) prove(ctx context.Context, id string, isForced bool) error {
+	c, err := h.Store.Read(ctx)
+	if err != nil {
+		return err
+	}
+	b, ok := c.Find(id)
+	if !ok {
+		return fmt.Errorf("the store has no backup %s; see holdfast-backup list", id)
+	}
+	chain, err := c.Chain(b)
+	if err != nil {
+		return fmt.Errorf("the backup %s cannot be restored: %w", id, err)
+	}
+	base, obstacle := c.ReplayBase(b, h.Policy, isForced)
+	var want compare.Summary
+	var readError error
+	err = h.proveCopy(ctx, chain, func(ctx context.Context, s *scratch.Server) {
+		if obstacle == "" {
+			h.Printf("reading the data of %s, to compare them with a replay", id)
+			want, readError = compare.Read(ctx, s.Client, h.CompareBytes)
+		}
+	})
+	if err != nil {
+		return err
+	}
+	if c, err = (archive.Archiver{Host: h.Host}).Update(ctx); err != nil {
+		return verdict(fmt.Sprintf("%s is proven, but the binary logs were not replayed: %v", id, err))
+	}
+	r := catalog.Replay{Outcome: catalog.Skipped, From: base.ID, Detail: obstacle}
+	if obstacle != "" { // the status derives this from the store, too
+		if !b.GTID.IsZero() {
+			h.Printf("%s", r.Describe(id))
+		}
+		return nil
+	}
+	if r.Detail = fmt.Sprint(readError); readError == nil {
+		r = h.proveLogs(ctx, c, base, b, want)
+	}
+	return h.saveReplay(ctx, id, r)
+}
+
+// proveCopy restores the last backup of a chain into a scratch server, compares the data with what the cluster
+// had, and writes the result to the store. If the data are right, it calls use with the server.
+func (h Maker) proveCopy(ctx context.Context, chain []catalog.Backup, use func(context.Context, *scratch.Server)) error {
+	b, dir := chain[len(chain)-1], h.Directory(node.RestoredDirectory)
+	h.Printf("restoring %s into a scratch server", b.ID)
+	var s *scratch.Server
+	var proof catalog.Proof
+	// The server outlives WithSpace, and ends with the context of the caller.
+	serverContext, endServer := context.WithCancelCause(ctx)
+	defer endServer(nil)
+	err := disk.WithSpace(ctx, h.Work, b.Size*11/10, func(ctx context.Context) error {
+		defer context.AfterFunc(ctx, func() { endServer(context.Cause(ctx)) })()
+		m, err := scratch.RestoreChain(ctx, h.Store, chain, dir)
+		if err == nil {
+			s, err = scratch.Start(serverContext, h.Runner, dir)
+		}
+		if err == nil {
+			proof, err = s.Check(ctx, m, b.ID)
+		}
+		return err
+	})
+	if err != nil {
+		err = fmt.Errorf("the backup %s is in the store, but not proven, because it could not be restored here: %w", b.ID, err)
+	} else if err = h.saveProof(ctx, b.ID, proof); err == nil {
+		use(ctx, s)
+	}
+	if s != nil {
+		_ = s.Stop() // its data are not used any more
+	}
+	return cmp.Or(err, os.RemoveAll(dir))
+}
+
+// saveProof writes a proof to the store, and returns its problem as a verdict.
+func (h Maker) saveProof(ctx context.Context, id string, proof catalog.Proof) error {
+	if err := h.Store.SaveRecord(ctx, "proof.json", proof, h.Node, proof.Tags(id)); err != nil {
+		return err
+	}
+	if proof.Problem != "" {
+		return verdict(fmt.Sprintf("the backup %s cannot be used: %s; the next run makes a full backup", id, proof.Problem))
+	}
+	h.Printf("%s is proven: counted %d of %d tables", id, proof.Counted, proof.Tables)
+	return nil
+}
+
+// proveLogs replays the archived binary logs from base to b, and compares the result with want, the data of b.
+func (h Maker) proveLogs(ctx context.Context, c catalog.Catalog, base, b catalog.Backup, want compare.Summary) catalog.Replay {
+	player, dir := replay.Player{Host: h.Host}, h.Directory(node.RestoredDirectory)
+	r := catalog.Replay{From: base.ID}
+	chain, err := c.Chain(base)
+	if err != nil {
+		return judge(r, err)
+	}
+	logs, err := player.Join(ctx, c, base, catalog.Target{To: b.GTID})
+	if err != nil {
+		return judge(r, err)
+	}
+	r.Transactions = logs.Count
+	err = disk.WithSpace(ctx, h.Work, max(base.Size, b.Size)*11/10, func(ctx context.Context) error {
+		s, err := player.Load(ctx, chain, logs, dir)
+		if err != nil {
+			return err
+		}
+		difference, err := want.Check(ctx, s.Client)
+		_ = s.Stop() // its data are not used any more
+		if err == nil && difference != "" {
+			return verdict(difference)
+		}
+		return err
+	})
+	if r = judge(r, err); err == nil {
+		r.Detail = "equal in " + want.String()
+	}
+	return r
+}
+
+// judge returns a replay with the outcome that its error means. Only the content of the logs can fail a replay. An
+// obstacle on this node skips it, and so does a gap whose cause has an alarm of its own.
+func judge(r catalog.Replay, err error) catalog.Replay {
+	var gap catalog.GapError
+	switch {
+	case err == nil:
+		r.Outcome = catalog.Passed
+	case errors.As(err, &gap) && gap.IsRecorded:
+		r.Outcome, r.Detail = catalog.Skipped, gap.Fact()
+	case errors.As(err, &gap):
+		r.Outcome, r.Detail = catalog.Failed, gap.Fact()
+	case errors.As(err, new(*replay.Failure)), errors.As(err, new(verdict)):
+		r.Outcome, r.Detail = catalog.Failed, err.Error()
+	default:
+		r.Outcome, r.Detail = catalog.Skipped, err.Error()
+	}
+	return r
+}
+
+// saveReplay writes a replay to the store, and returns its failure as a verdict.
+func (h Maker) saveReplay(ctx context.Context, id string, r catalog.Replay) error {
+	if ctx.Err() != nil {
+		return context.Cause(ctx)
+	}
+	if err := h.Store.SaveRecord(ctx, "replay.json", r, h.Node, r.Tags(id)); err != nil {
+		return verdict(fmt.Sprintf("%s is proven, but the result of the replay is not saved: %v", id, err))
+	}
+	if r.Outcome == catalog.Failed {
+		return verdict(fmt.Sprintf("%s. Both backups can be restored, but the points in time between them may not", r.Describe(id)))
+	}
+	h.Printf("%s", r.Describe(id))
+	return nil
+}
