@@ -1,13 +1,12 @@
-// Command holdfast-backup makes backups of a Galera cluster, proves each of them by a restore, and
-// restores a table, a node or the whole cluster to any point in time. See holdfast-backup(8).
+// Command holdfast-backup makes backups of a Galera cluster, proves each of them by a restore and a replay,
+// and restores tables, databases, a node or the whole cluster to any point in time. See holdfast-backup(8).
 //
-// The decisions are in package catalog. Everything else here runs other programs: restic for the
-// storage, mariadb-backup for copies, mariadb-binlog for the transactions since, and a scratch
-// server for the proofs.
-//
-// Where to look:
-//   - how a backup is made and proven: run.go, copy.go, scratch.go
-//   - how binary logs are archived, read and replayed: logs.go, binlog.go, replay.go
-//   - how the data of a node or the cluster are replaced: replace.go, datadir.go, service.go
-//   - how a table comes back: table.go
+// This package has the command line. The parts are in internal/backup:
+//   - catalog decides, from the tags in the store: what is due, kept, restorable, or a problem
+//   - maker makes and proves a backup; compare finds the differences after a replay
+//   - archive stores the binary logs; binlog reads them; history joins those of all nodes; replay applies them
+//   - restore restores; transfer writes tables into the cluster; datadir replaces the directories of a server
+//   - status reports
+//   - store (restic), server (the live one), scratch (one with restored data) and pacemaker run other programs
+//   - node is what all commands work with
 package main

@@ -124,7 +124,10 @@ func (c Catalog) follow(b Backup) (r Route, end GTID) {
 			}
 		}
 		start, hasMore := nextStart(logs, end)
-		next, _ := furthest(logs, GTID{Domain: end.Domain, Server: start.Server, Seqno: start.Seqno})
+		var next Logs
+		if hasMore {
+			next, _ = furthest(logs, GTID{Domain: end.Domain, Seqno: start.Seqno})
+		}
 		gap := c.explainGap(end, r.Until, next.Archived)
 		if hasMore && gap.Cause == "" {
 			gap.Cause = fmt.Sprintf("those of %s begin only after %s, as after a state transfer, or if the server has deleted logs that were not archived", next.Node, start)

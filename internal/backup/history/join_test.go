@@ -131,7 +131,7 @@ func TestJoin(t *testing.T) {
 		},
 		{
 			"outvoted logs fill no hole", []archive{{"db1 4-7 7:107", "^4 5 6 7"}, {"db2 4-8 8:110", "^4 5 7:109 8:110"}},
-			newest, "5 7:109 8:110", []string{"on db1, the binary logs have another", "WARNING: 1 GTIDs"},
+			newest, "5 7:109 8:110", []string{"WARNING: 1 GTIDs"},
 		},
 		{
 			"only the outvoted logs continue the backup", []archive{{"db1 4-7 7:107", "^4 5 6 7"}, {"db1 6-8 8:111", "^6 7:110 8:111"}},
