@@ -129,7 +129,9 @@ func readColumns(ctx context.Context, c server.Client, objects []*object) error 
 		col.isGenerated = row[3] != "NEVER" && !col.isPeriod
 		col.isVirtual = strings.Contains(row[5], "VIRTUAL")
 		columnType, value, isWide := row[6], row[7], row[8] == "1"
-		if isWide && strings.HasPrefix(value, "'") && strings.Contains(value, "?") || col.dataType == "float" && isRounded(value) {
+		// The server keeps the default of a TEXT, and each expression, as it was written.
+		isText := len(split(value, "")) == 2 && countTexts(value) == 1 && !strings.HasSuffix(col.dataType, "text")
+		if isWide && isText && strings.Contains(value, "?") || col.dataType == "float" && isRounded(value) {
 			if col.exactDefault, err = readDefault(ctx, c, o.name, col); err != nil {
 				return err
 			}

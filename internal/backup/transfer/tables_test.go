@@ -106,6 +106,14 @@ func (s servers) testEngines(t *testing.T) {
 	s.check(t, "SELECT COUNT(*) FROM strict.m JOIN strict.a USING (i); SELECT DISTINCT ENGINE FROM information_schema.TABLES WHERE TABLE_SCHEMA = 'strict'", "1000\nInnoDB")
 }
 
+// testHistoryOfTransactions: INSERT cannot write such a history.
+func (s servers) testHistoryOfTransactions(t *testing.T) {
+	s.backup.Query(t, `CREATE DATABASE trx; USE trx; CREATE TABLE t (id INT PRIMARY KEY, a BIGINT UNSIGNED AS ROW START, b BIGINT UNSIGNED AS ROW END,
+		PERIOD FOR SYSTEM_TIME (a, b)) WITH SYSTEM VERSIONING; INSERT INTO t (id) VALUES (1), (2); UPDATE t SET id = 3 WHERE id = 1`)
+	checkContains(t, s.restore(t, "", "table", "trx.t"), "not its history")
+	s.checkSame(t, "SELECT id FROM trx.t ORDER BY id")
+}
+
 // testDirectories: both servers could write into the directory, which has the files of the backup.
 func (s servers) testDirectories(t *testing.T) {
 	directory := mariadbtest.Directory(t)

@@ -9,7 +9,6 @@ import (
 	"strings"
 	"time"
 
-	"holdfast/internal/backup/disk"
 	"holdfast/internal/backup/server"
 )
 
@@ -205,15 +204,15 @@ func (w Writer) fillTables(ctx context.Context, source server.Client, p *plan) e
 	}
 	w.Printf("writing %s into the cluster", p.Request)
 	return withProgress(ctx, w.Printf, func(ctx context.Context, progress *progress) error {
-		var rows, bytes int64
+		var rows int64
 		for i, o := range tables {
 			progress.begin(i+1, len(tables), o)
 			if err := w.fillTable(ctx, source, p, o, progress); err != nil {
 				return fmt.Errorf("write the table %s into the cluster: %w", o.target, err)
 			}
-			rows, bytes = rows+progress.rows.Load(), bytes+progress.bytes.Load()
+			rows += progress.rows.Load()
 		}
-		p.notes = slices.Insert(p.notes, 0, fmt.Sprintf("wrote and verified %d of %d tables: %d rows, %s", len(tables), len(tables), rows, disk.FormatBytes(bytes)))
+		p.notes = slices.Insert(p.notes, 0, fmt.Sprintf("wrote and verified %d of %d tables: %d rows", len(tables), len(tables), rows))
 		return nil
 	})
 }
