@@ -106,64 +106,58 @@ func (c Catalog) follow(b Backup) (r Route, end GTID) {
 	c.Logs = c.usableLogs()
 	if end.IsZero() {
 		// The record of a fault that still lasts can be older than the backup.
-		if gap := c.explainGap(end, b.Begun.Add(-FaultRenewal), time.Time{}); gap.Cause != "" && c.NeedsLogs(Policy{}) {
+		if gap := c.findGap(end, b.Begun.Add(-FaultRenewal), Logs{}); gap.Cause != "" && c.NeedsLogs(Policy{}) {
 			gap.Since = b.Time
 			r.Gaps = []Gap{gap}
 		}
 		return r, end
 	}
 	logs := slices.DeleteFunc(slices.Clone(c.Logs), func(l Logs) bool { return l.To.Domain != end.Domain || l.To.Seqno <= l.From.Seqno })
-	for position := end; ; {
-		for next, ok := furthest(logs, position); ok; next, ok = furthest(logs, position) {
-			r.add(Segment{Logs: next, From: position, To: next.To})
-			position, end = next.To, next.To
-		}
+	for {
 		for _, l := range c.Logs {
 			if l.continues(end) && l.To.Seqno == end.Seqno && l.Time.After(r.Until) {
 				r.Until = l.Time
 			}
 		}
 		start, hasMore := nextStart(logs, end)
-		var next Logs
-		if hasMore {
-			next, _ = furthest(logs, GTID{Domain: end.Domain, Seqno: start.Seqno})
-		}
-		gap := c.explainGap(end, r.Until, next.Archived)
-		if hasMore && gap.Cause == "" {
-			gap.Cause = fmt.Sprintf("those of %s begin only after %s, as after a state transfer, or if the server has deleted logs that were not archived", next.Node, start)
-		}
-		if gap.Cause != "" {
+		start = GTID{Domain: end.Domain, Server: end.Server, Seqno: max(start.Seqno, end.Seqno)}
+		next, _ := furthest(logs, start)
+		if gap := c.findGap(end, r.Until, next); gap.Cause != "" {
 			r.Gaps = append(r.Gaps, gap)
 		}
 		if !hasMore {
 			return r, end
 		}
-		position = next.From
+		r.add(Segment{Logs: next, From: start, To: next.To})
+		end = next.To
 	}
 }
 
 // add appends a segment. Where its logs overlap with those before, they replace them: the last
 // transactions of a node that has left the cluster may have been rejected.
 func (r *Route) add(s Segment) {
-	if last := len(r.Segments) - 1; last >= 0 && r.Segments[last].To == s.From {
+	if last := len(r.Segments) - 1; last >= 0 && r.Segments[last].To.Seqno == s.From.Seqno {
 		s.From.Seqno = max(s.Logs.From.Seqno, r.Segments[last].From.Seqno)
 		r.Segments[last].To = s.From
 	}
 	r.Segments = append(r.Segments, s)
 }
 
-// explainGap returns the gap after a transaction, with the fault between two times as its cause; "" if
-// there is no such fault. A zero until is no limit.
-func (c Catalog) explainGap(after GTID, since, until time.Time) Gap {
+// findGap returns the gap between a transaction, which was the last one at the time since, and the next logs, which are
+// zero if there are none. Without a gap, the cause is "".
+//
+// A gap need not lack a number: if no server has logged for some time, all go on with the number in their logs.
+func (c Catalog) findGap(after GTID, since time.Time, next Logs) Gap {
+	isEnd, lacksNumbers := next.Snapshot == "", next.From.Seqno > after.Seqno
 	f := c.newestFault(func(f Fault) bool {
-		isBetween := f.Time.After(since) && (until.IsZero() || !f.Time.After(until))
+		isBetween := f.Time.After(since) && (isEnd || !f.Time.After(next.Archived))
 		switch f.Kind {
 		case UnsuitableLogs:
-			return isBetween
-		case Outvoted: // where the logs end, it shows no later transaction
-			return isBetween && !until.IsZero()
+			return isBetween && (isEnd || lacksNumbers || f.Node == next.Node && next.From.Seqno == after.Seqno)
+		case Outvoted:
+			return isBetween && lacksNumbers
 		case DefectiveLogs: // it has the time of its archive, which can reach beyond the gap
-			return isBetween || !until.IsZero()
+			return isBetween && isEnd || lacksNumbers
 		default:
 			return false
 		}
@@ -171,6 +165,8 @@ func (c Catalog) explainGap(after GTID, since, until time.Time) Gap {
 	gap := Gap{After: after, Since: since, IsRecorded: f.Kind == UnsuitableLogs}
 	if f.Kind != "" {
 		gap.Cause = "on " + f.Node + ", " + f.Problem
+	} else if lacksNumbers {
+		gap.Cause = fmt.Sprintf("those of %s begin only after %s, as after a state transfer, or if the server has deleted logs that were not archived", next.Node, next.From)
 	}
 	return gap
 }

@@ -35,6 +35,8 @@ func TestRoute(t *testing.T) {
 		{"skipped gap", gap, Target{SkipGaps: true}, "db1:100-150 db1:160-400"},
 		{"gap that another node fills", gap + " 3db2:0-300", Target{}, "db2:100-160 db1:160-400"},
 		{"logs were off", gap + " 2.5db1=logs", Target{}, "gap after 1-1-150 (on db1, problem logs)"},
+		{"logs were off on all nodes, so that no number is missing", "1full 2db1:0-150 2.5db1=logs 3db1:150-400", Target{}, "gap after 1-1-150 (on db1"},
+		{"logs were off on one node of an idle cluster", "1full 2db1:0-150 2.5db1=logs 2.6db2:0-150 3db1:150-400", Target{}, "db2:100-150 db1:150-400"},
 		{"logs are off", "1full 2db1:0-150 2.5db1=logs", Target{}, "gap after 1-1-150 (on db1, problem logs)"},
 		{"logs are off, and the gap is skipped", "1full 2db1:0-150 2.5db1=logs", Target{SkipGaps: true}, "db1:100-150"},
 		{"logs are off on one node", "1full 2db1:0-150 2.5db1=logs 3db2:0-300", Target{}, "db2:100-300"},
