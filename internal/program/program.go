@@ -11,6 +11,7 @@ import (
 	"os"
 	"os/exec"
 	"regexp"
+	"strconv"
 	"strings"
 	"syscall"
 	"time"
@@ -28,6 +29,7 @@ type Program struct {
 	OnLine func(string)
 	// Stop is the signal that ends the program after an interruption; 0 means SIGTERM.
 	Stop syscall.Signal
+	Seal *Seal // nil: the program reaches all files and the network
 }
 
 // stopTime is how long a program may take to end after the signal.
@@ -53,7 +55,10 @@ func (r Runner) Run(ctx context.Context, p Program) (string, error) {
 	if cmd.Stderr = stderr; p.Stdout == nil {
 		cmd.Stdout = &stdout
 	}
-	err := cmd.Run()
+	ended, err := Start(cmd, p)
+	if err == nil {
+		err = <-ended
+	}
 	if err == nil {
 		return stdout.String(), nil
 	}
@@ -81,16 +86,14 @@ func (r Runner) Pipe(ctx context.Context, p Program, write func(io.Writer) error
 
 // Prepare returns the command for a program, which has not been started.
 func (r Runner) Prepare(ctx context.Context, p Program) *exec.Cmd {
+	raiseLimits()
 	command := p.Command
 	if r.Background {
 		command = append([]string{"nice", "-n", "19", "ionice", "-c", "2", "-n", "7"}, command...)
 	}
 	cmd := exec.CommandContext(ctx, command[0], command[1:]...)
 	cmd.Dir, cmd.Stdin, cmd.Stdout = p.Dir, p.Stdin, p.Stdout
-	cmd.Env = append(append(os.Environ(), "LC_ALL=C.UTF-8", "TZ=UTC"), p.Env...)
-	if os.Getenv("HOME") == "" { // restic keeps its cache there, and MariaDB's programs read .my.cnf
-		cmd.Env = append(cmd.Env, "HOME=/root")
-	}
+	cmd.Env = append(environment(), p.Env...)
 	if r.Lock != nil {
 		cmd.ExtraFiles = []*os.File{r.Lock}
 	}
@@ -142,10 +145,12 @@ func packageOf(program string) string {
 }
 
 // reason returns the line of standard error that names the cause: the first one that mentions an
-// error, else the last one.
+// error, else the last one. Notes and warnings of MariaDB mention errors that it has overcome.
 func reason(stderr string) string {
-	prefix := regexp.MustCompile(`^(\[\d+\] )?(\d{4}-\d\d-\d\d +\d+:\d\d:\d\d )?(\d+ )?(\[ERROR\] )?(mariabackup: )?(mariadb-backup: )?`)
+	prefix := regexp.MustCompile(`^(\[\d+\] )?(FATAL ERROR: )?(\d{4}-\d\d-\d\d +\d+:\d\d:\d\d )?(\d+ )?(\[ERROR\] )?(mariabackup: )?(mariadb-backup: )?`)
 	problem := regexp.MustCompile(`(?i)\b(error|errcode|fatal|failed|denied|unable|can't|cannot|no space|refused|timed out|unreachable)\b`)
+	// mariadb-backup also lists each file that it copies, and a table can have the name "error".
+	harmless := regexp.MustCompile(`\d \[(Note|Warning)\] |:\d\d (Copying|Streaming|Moving|Removing|Renaming|DDL tracking) |is copied successfully`)
 	last := ""
 	for line := range strings.Lines(stderr) {
 		line = resticMessage(strings.TrimSpace(line))
@@ -153,9 +158,13 @@ func reason(stderr string) string {
 			continue
 		}
 		last = prefix.ReplaceAllString(line, "")
-		if problem.MatchString(line) {
+		if problem.MatchString(line) && !harmless.MatchString(line) {
 			break
 		}
+	}
+	if match := regexp.MustCompile(`Operating system error number (\d+)`).FindStringSubmatch(last); match != nil {
+		number, _ := strconv.Atoi(match[1]) // only digits
+		last = fmt.Sprintf("%s (%v)", strings.TrimSuffix(last, "."), syscall.Errno(number))
 	}
 	return strings.TrimPrefix(last, "Fatal: ")
 }

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -19,20 +20,23 @@ import (
 
 // DeleteBackupFiles deletes the files in restored data that only the backup needed.
 func DeleteBackupFiles(datadir string) error {
-	entries, err := os.ReadDir(datadir)
-	if err != nil {
-		return err
-	}
 	prefixes := []string{"xtrabackup_", "mariadb_backup_"}
 	if info, err := server.ReadInfo(datadir, "binlog_info"); err == nil { // it names a binary log, which is copied, too
 		name, _, _ := strings.Cut(info, "\t")
 		prefixes = append(prefixes, strings.TrimSuffix(name, filepath.Ext(name))+".")
 	}
+	return removeFiles(datadir, func(name string) bool {
+		return slices.Contains([]string{"pid", "socket", server.OptionFile, "donor_galera_info"}, name) ||
+			slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(name, prefix) })
+	})
+}
+
+// removeFiles removes the files in datadir whose names match. A directory is a database, and stays.
+func removeFiles(datadir string, matches func(name string) bool) error {
+	entries, err := os.ReadDir(datadir)
 	for _, entry := range entries {
-		name := entry.Name()
-		if slices.Contains([]string{"pid", "socket", optionFile, "donor_galera_info"}, name) ||
-			slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(name, prefix) }) {
-			err = errors.Join(err, os.Remove(filepath.Join(datadir, name)))
+		if !entry.IsDir() && matches(entry.Name()) {
+			err = errors.Join(err, os.Remove(filepath.Join(datadir, entry.Name())))
 		}
 	}
 	return err
@@ -46,52 +50,67 @@ const incrementalDirectory = ".incremental"
 // RestoreChain loads the backups of a chain from the store, and prepares their data in datadir. It
 // returns the manifest of the last backup, which lists what the data must contain.
 func RestoreChain(ctx context.Context, s store.Store, chain []catalog.Backup, datadir string) (server.Manifest, error) {
-	if err := s.Load(ctx, chain[0].Snapshot(), datadir); err != nil {
+	datadir, err := filepath.Abs(datadir)
+	if err != nil {
 		return server.Manifest{}, err
 	}
-	prepare := func(args ...string) error {
-		command := append([]string{"mariadb-backup", "--prepare", "--target-dir=" + datadir}, args...)
-		if _, err := s.Run(ctx, program.Program{Command: command}); err != nil {
-			return fmt.Errorf("mariadb-backup could not prepare the restored data; if this node does not have MariaDB %s, which made the backup, install that version: %w", chain[0].Version, err)
+	var m server.Manifest
+	for i, b := range chain {
+		directory, args := datadir, []string{"--target-dir=" + datadir}
+		if i > 0 { // mariadb-backup renames files from here into datadir, so both must be on one file system
+			directory = filepath.Join(datadir, incrementalDirectory, "copy")
+			args = append(args, "--incremental-dir="+directory)
 		}
-		return nil
-	}
-	m, err := readManifest(datadir)
-	if err == nil {
-		err = prepare()
-	}
-	for _, b := range chain[1:] {
-		// mariadb-backup renames files from here into datadir, so both must be on one file system.
-		changes := filepath.Join(datadir, incrementalDirectory, "copy")
+		err := s.Load(ctx, b.Snapshot(), directory)
 		if err == nil {
-			err = s.Load(ctx, b.Snapshot(), changes)
+			m, err = readManifest(directory)
 		}
 		if err == nil {
-			m, err = readManifest(changes)
+			err = prepare(ctx, s.Runner, datadir, b.Version, args)
 		}
-		if err == nil {
-			err = prepare("--incremental-dir=" + changes)
+		if err := cmp.Or(err, os.RemoveAll(filepath.Join(datadir, incrementalDirectory))); err != nil {
+			return m, err
 		}
-		err = cmp.Or(err, os.RemoveAll(filepath.Dir(changes)))
 	}
-	if err == nil {
-		err = addOptions(datadir, m.Options)
-	}
-	return m, err
+	return m, cmp.Or(removeLinks(datadir), writeOptions(datadir, m))
 }
 
-// optionFile is the option file of the scratch server, in its datadir. mariadb-backup has written
-// it with the options without which InnoDB cannot read the data.
-const optionFile = "backup-my.cnf"
-
-// addOptions adds lines to the option file of the scratch server.
-func addOptions(datadir string, lines []string) error {
-	file, err := os.OpenFile(filepath.Join(datadir, optionFile), os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o600)
-	if err != nil {
-		return fmt.Errorf("write the options of the scratch server: %w", err)
+// prepare applies the redo log of a copy that MariaDB of this version has made. The log has the paths of
+// tables with a DATA DIRECTORY, so the program is sealed.
+func prepare(ctx context.Context, r program.Runner, datadir, version string, args []string) error {
+	seal, err := readSeal(datadir)
+	if err := cmp.Or(err, removeLinks(datadir)); err != nil {
+		return err
 	}
-	_, err = file.WriteString("\n[mariadbd]\n" + strings.Join(lines, "\n") + "\n")
-	return errors.Join(err, file.Close())
+	own := ""
+	banner := regexp.MustCompile(`based on MariaDB server (\d+\.\d+\.)`)
+	_, err = r.Run(ctx, program.Program{
+		// It reads the options of the copy, and no others, without being told to.
+		Command: append([]string{"mariadb-backup", "--prepare"}, args...), Seal: seal, Dir: datadir, Env: []string{"TMPDIR=" + datadir},
+		OnLine: func(line string) {
+			if match := banner.FindStringSubmatch(line); match != nil {
+				own = match[1]
+			}
+		},
+	})
+	switch {
+	case err == nil:
+		return nil
+	case version != "" && !strings.HasPrefix(version, own):
+		return fmt.Errorf("prepare the restored data: %w; this node has MariaDB %sx, but MariaDB %s made the backup; install that version", err, own, version)
+	}
+	return fmt.Errorf("prepare the restored data: %w", err)
+}
+
+// removeLinks removes the files with which InnoDB finds tables in other directories, and symbolic links.
+// They name files of the source. A copy has the files of these tables in the directory of their database.
+func removeLinks(datadir string) error {
+	return filepath.WalkDir(datadir+"/", func(path string, entry os.DirEntry, err error) error { // with the slash, datadir may be a link
+		if err == nil && (entry.Type() == os.ModeSymlink || entry.Type().IsRegular() && filepath.Ext(path) == ".isl") {
+			return os.Remove(path)
+		}
+		return err
+	})
 }
 
 // readManifest reads and deletes the manifest in the directory of a copy.

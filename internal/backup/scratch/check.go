@@ -11,21 +11,30 @@ import (
 	"holdfast/internal/backup/server"
 )
 
+// hasLocalRows is false for the tables whose rows are in another server or in other files, which the
+// scratch server cannot reach. A table that cannot be opened has no engine, and is checked.
+const hasLocalRows = "IFNULL(ENGINE, '') NOT IN ('FEDERATED', 'CONNECT', 'SPIDER', 'SPHINX', 'S3')"
+
 // Check compares the data of the server with the manifest of the backup. The marker, a row in the
 // data, must have the id of the backup. If the data are not right, the proof has the problem. err
 // is for everything else, such as a full disk.
 func (s *Server) Check(ctx context.Context, m server.Manifest, id string) (proof catalog.Proof, err error) {
-	found, err := s.ListTables(ctx, server.AllTables)
+	all, err := s.ListNames(ctx, "TRUE")
 	if err != nil {
 		return proof, err
 	}
+	slices.Sort(all)
 	for _, table := range m.Tables {
-		if !slices.Contains(found, table) {
+		if _, ok := slices.BinarySearch(all, table); !ok {
 			return catalog.Proof{Problem: "the table " + table + " is missing"}, nil
 		}
 	}
 	if got, err := s.ReadMarker(ctx); err != nil || got != id {
 		return catalog.Proof{Problem: fmt.Sprintf("the last write before the backup is missing in the restored data: the table holdfast.backup contains the backup ID %s, not %s", got, id)}, err
+	}
+	found, err := s.ListNames(ctx, server.AllTables+" AND "+hasLocalRows)
+	if err != nil {
+		return proof, err
 	}
 	var statements strings.Builder
 	for _, table := range found {
@@ -38,7 +47,7 @@ func (s *Server) Check(ctx context.Context, m server.Manifest, id string) (proof
 	if problem := checkProblem(rows); problem != "" {
 		return catalog.Proof{Problem: problem}, nil
 	}
-	tables, err := s.ListTables(ctx, server.UserTables)
+	tables, err := s.ListNames(ctx, server.UserTables)
 	if err != nil {
 		return proof, err
 	}

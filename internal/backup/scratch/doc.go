@@ -1,2 +1,2 @@
-// Package scratch restores a backup into a server of its own, and checks the data.
+// Package scratch restores a backup into a server of its own, checks the data, and replays binary logs.
 package scratch

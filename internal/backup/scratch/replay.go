@@ -1,22 +1,30 @@
 package scratch
 
 import (
-	"bufio"
+	"cmp"
 	"context"
+	"database/sql"
+	"errors"
 	"fmt"
-	"io"
+	"os"
+	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
+	"time"
 
-	"holdfast/internal/program"
+	"github.com/go-sql-driver/mysql"
+
+	"holdfast/internal/backup/server"
 )
 
 // StatementError is a statement of a binary log that the server has refused.
 type StatementError struct {
 	File    string
-	Offset  int64  // of an event of the transaction
+	Offset  int64  // of the transaction
 	Message string // the error of the server, in one line
+	code    int
 }
 
 func (e *StatementError) Error() string {
@@ -24,40 +32,234 @@ func (e *StatementError) Error() string {
 }
 
 // Replay applies whole binary logs in order. After each one it calls onFile, which may be nil, with the
-// number of the files that are done. If the server refuses a statement, the error is a *StatementError.
+// number of the files that are done. If the server refuses a statement, the error is a *StatementError,
+// and the data are those after the transaction before it.
+//
+// The replication thread of the server applies the logs. The output of mariadb-binlog lacks the user who
+// has sent a statement, so CURRENT_USER and the admin of a new role would be wrong, and a client may grant
+// only its own roles.
 func (s *Server) Replay(ctx context.Context, files []string, onFile func(done int)) error {
-	for i, file := range files {
-		print := program.Program{Command: []string{"mariadb-binlog", "--no-defaults", "--skip-gtid-strict-mode", file}}
-		err := s.Pipe(ctx, program.Program{Command: s.Command("--max-allowed-packet=1G", "--comments")}, func(statements io.Writer) error {
-			print.Stdout = statements
-			_, err := s.Run(ctx, print)
-			return err
-		})
-		if err != nil {
-			match := regexp.MustCompile(`ERROR (1\d\d\d|4\d\d\d) \(\w+\) at line (\d+): (.*)`).FindStringSubmatch(err.Error())
-			if match == nil {
-				return fmt.Errorf("replay the binary logs: %w", err)
-			}
-			failed := &StatementError{File: file, Message: "ERROR " + match[1] + ": " + match[3]}
-			number, _ := strconv.Atoi(match[2])
-			output, input := io.Pipe()
-			defer output.Close()
-			print.Stdout = input
-			go func() { _, err := s.Run(ctx, print); input.CloseWithError(err) }()
-			for lines := bufio.NewReader(output); number > 0; number-- {
-				line, _ := lines.ReadString('\n')
-				if at, ok := strings.CutPrefix(line, "# at "); ok {
-					failed.Offset, _ = strconv.ParseInt(strings.TrimSpace(at), 10, 64)
-				}
-			}
-			return failed
-		}
-		if err := s.Restart(ctx); err != nil {
-			return err
-		}
-		if onFile != nil {
+	err := s.replay(ctx, files, onFile)
+	if refused := (*StatementError)(nil); err == nil || errors.As(err, &refused) {
+		return err
+	}
+	if ctx.Err() != nil {
+		return context.Cause(ctx)
+	}
+	select {
+	case <-s.gone:
+		err = s.endError(ctx)
+	case <-time.After(time.Second): // a server that crashes closes its connections before it has ended
+	}
+	return fmt.Errorf("replay the binary logs: %w", err)
+}
+
+// player applies binary logs. It has one session for all of them, because they can remove the login.
+type player struct {
+	session *sql.Conn
+	datadir string
+	file    string // the binary log that is being applied
+}
+
+// replay is Replay, without the cause of a lost connection.
+func (s *Server) replay(ctx context.Context, files []string, onFile func(done int)) error {
+	config := mysql.NewConfig()
+	config.Net, config.Addr, config.User, config.Logger, config.MaxAllowedPacket = "unix", s.socket(), loginUser, &mysql.NopLogger{}, 0
+	connector, err := mysql.NewConnector(config)
+	if err != nil {
+		return err
+	}
+	pool := sql.OpenDB(connector)
+	defer pool.Close()
+	p := player{datadir: s.datadir}
+	if p.session, err = pool.Conn(ctx); err != nil {
+		return err
+	}
+	defer p.session.Close()
+	if err := p.execute(ctx, server.SessionSetup, "SET @position = @@gtid_slave_pos"); err != nil {
+		return err
+	}
+	for i := 0; i < len(files) && err == nil; i++ {
+		p.file = files[i]
+		if err = p.applyFile(ctx); err == nil && onFile != nil {
 			onFile(i + 1)
 		}
 	}
+	return cmp.Or(err, p.execute(ctx, "SET GLOBAL gtid_slave_pos = @position"), p.execute(ctx, loginStatements...))
+}
+
+// execute runs statements until one fails.
+func (p player) execute(ctx context.Context, statements ...string) error {
+	for _, statement := range statements {
+		if _, err := p.session.ExecContext(ctx, statement); err != nil {
+			return err
+		}
+	}
 	return nil
+}
+
+// The replication connection of a replay, and its files in datadir.
+const (
+	connection = "'holdfast'"
+	relayBase  = ownPrefix + "relay" // the server appends the name of the connection
+	relayLog   = relayBase + "-holdfast.000001"
+	relayIndex = relayBase + "-holdfast.index"
+)
+
+// applyFile applies p.file.
+func (p player) applyFile(ctx context.Context) error {
+	file, err := os.Open(p.file)
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+	log, err := newLogReader(file)
+	if err != nil {
+		return fmt.Errorf("read %s: %w", p.file, err)
+	}
+	for {
+		var r relay
+		err := p.create(relayLog, func(output *os.File) (err error) {
+			r, err = log.writeRelay(output)
+			return err
+		})
+		if err != nil {
+			return fmt.Errorf("copy transactions from %s: %w", p.file, err)
+		}
+		if len(r.starts) > 0 {
+			err = p.applyRelay(ctx, r)
+		}
+		if err == nil && r.next != nil {
+			err = p.applyEventStatement(ctx, r.next)
+		}
+		if err != nil || len(r.starts) == 0 && r.next == nil {
+			return err
+		}
+	}
+}
+
+// create writes a new file for the server into datadir.
+func (p player) create(name string, write func(*os.File) error) error {
+	path := filepath.Join(p.datadir, name)
+	account, err := server.Account()
+	if err := cmp.Or(err, os.RemoveAll(path)); err != nil {
+		return err
+	}
+	file, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	if err != nil {
+		return err
+	}
+	return errors.Join(write(file), file.Chown(int(account.Uid), int(account.Gid)), file.Close())
+}
+
+// applyRelay applies the relay log. The thread that would connect to a primary is never started.
+func (p player) applyRelay(ctx context.Context, r relay) error {
+	err := p.create(relayIndex, func(index *os.File) error {
+		_, err := index.WriteString("./" + relayLog + "\n")
+		return err
+	})
+	if err == nil {
+		err = p.execute(ctx, "CHANGE MASTER "+connection+" TO MASTER_HOST = 'none.invalid', MASTER_USE_GTID = no, RELAY_LOG_FILE = '"+relayLog+"', RELAY_LOG_POS = 4")
+	}
+	if err != nil {
+		return err
+	}
+	for {
+		err = p.runThread(ctx, r)
+		if refused := (*StatementError)(nil); !errors.As(err, &refused) || !p.installPlugin(ctx, refused) {
+			return cmp.Or(err, p.execute(ctx, "STOP SLAVE "+connection, "RESET SLAVE "+connection+" ALL"))
+		}
+	}
+}
+
+// runThread starts the replication thread, and waits until it has applied the rest of the relay log.
+func (p player) runThread(ctx context.Context, r relay) error {
+	err := p.execute(ctx, fmt.Sprintf("START SLAVE %s SQL_THREAD UNTIL RELAY_LOG_FILE = '%s', RELAY_LOG_POS = %d", connection, relayLog, r.size))
+	if err != nil {
+		return err
+	}
+	for pause := time.Millisecond; ; pause = min(2*pause, 50*time.Millisecond) {
+		time.Sleep(pause)
+		status, err := p.readStatus(ctx)
+		if err != nil {
+			return err
+		}
+		isIdle := strings.Contains(status["Slave_SQL_Running_State"], "has read all relay log")
+		if status["Slave_SQL_Running"] == "Yes" && !isIdle {
+			continue
+		}
+		position, _ := strconv.ParseInt(status["Relay_Log_Pos"], 10, 64) // 0 is not the end
+		switch code, _ := strconv.ParseUint(status["Last_SQL_Errno"], 10, 16); {
+		case code != 0:
+			return p.explain(&mysql.MySQLError{Number: uint16(code), Message: threadError(status["Last_SQL_Error"])}, r.logOffset(position))
+		case isIdle || status["Relay_Log_File"] == relayLog && position < r.size:
+			return fmt.Errorf("the transaction at byte %d of %s was not completed", r.logOffset(position), p.file)
+		}
+		return nil
+	}
+}
+
+// readStatus returns the status of the replication thread by column.
+func (p player) readStatus(ctx context.Context) (map[string]string, error) {
+	rows, err := p.session.QueryContext(ctx, "SHOW SLAVE "+connection+" STATUS")
+	if err != nil {
+		return nil, err
+	}
+	defer rows.Close()
+	names, err := rows.Columns()
+	if err != nil || !rows.Next() {
+		return nil, cmp.Or(err, rows.Err(), sql.ErrNoRows)
+	}
+	fields := make([]any, len(names))
+	for i := range fields {
+		fields[i] = &sql.NullString{}
+	}
+	if err := rows.Scan(fields...); err != nil {
+		return nil, err
+	}
+	status := map[string]string{}
+	for i, name := range names {
+		status[name] = fields[i].(*sql.NullString).String
+	}
+	return status, nil
+}
+
+// threadError removes from an error of the replication thread the statement, which the caller has in
+// full, and positions, which are those of the relay log.
+func threadError(text string) string {
+	if match := regexp.MustCompile(`(?s)^Error '(.*?)' on query\. Default database: `).FindStringSubmatch(text); match != nil {
+		return match[1]
+	}
+	return regexp.MustCompile(`(, Error_code: \d+)?; (handler error|the event's master log) .*`).ReplaceAllString(text, "")
+}
+
+// explain returns a *StatementError if err is the fault of the transaction at an offset. Otherwise the
+// same transaction may succeed another time, and it returns err.
+func (p player) explain(err error, offset int64) error {
+	var answer *mysql.MySQLError
+	if !errors.As(err, &answer) {
+		return err
+	}
+	// Out of disk, memory, files or threads; interrupted; the relay log or its position cannot be read or written.
+	circumstances := []uint16{3, 5, 23, 1021, 1026, 1037, 1038, 1041, 1053, 1114, 1135, 1317, 1593, 1594, 1927, 1942}
+	systemError := regexp.MustCompile(`(?i)(errno|errcode|error):? (5|12|23|24|27|28|122|135) "`)
+	if slices.Contains(circumstances, answer.Number) || systemError.MatchString(answer.Message) {
+		return err
+	}
+	message := fmt.Sprintf("ERROR %d: %s", answer.Number, strings.Join(strings.Fields(answer.Message), " "))
+	return &StatementError{File: p.file, Offset: offset, Message: message, code: int(answer.Number)}
+}
+
+// installPlugin installs a plugin that a statement needs, and reports whether it has done so. The binary
+// logs do not have INSTALL SONAME, so a plugin that is newer than the backup shows only in this way.
+func (p player) installPlugin(ctx context.Context, refused *StatementError) bool {
+	const unknownEngine, pluginNotLoaded, unknownType = 1286, 1524, 4161
+	name := regexp.MustCompile(`'(\w+)'`).FindStringSubmatch(refused.Message)
+	if name == nil || !slices.Contains([]int{unknownEngine, pluginNotLoaded, unknownType}, refused.code) {
+		return false
+	}
+	var library string // of two libraries for FEDERATED, the usual one is ha_federatedx
+	err := p.session.QueryRowContext(ctx, "SELECT MAX(PLUGIN_LIBRARY) FROM information_schema.ALL_PLUGINS WHERE PLUGIN_NAME = ?"+
+		" HAVING MIN(PLUGIN_STATUS = 'NOT INSTALLED')", name[1]).Scan(&library)
+	return err == nil && p.execute(ctx, "INSTALL SONAME "+server.QuoteText(library)) == nil
 }

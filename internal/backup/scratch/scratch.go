@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -16,14 +17,55 @@ import (
 	"holdfast/internal/program"
 )
 
-// Server is a server of its own for restored data. It has no network, writes no binary log,
-// and is not a member of the cluster.
+// Server is a server of its own for restored data. It reaches no other files and no network, writes no
+// binary log, runs no events, and is not a member of the cluster.
+//
+// The account of Client is only in the memory of the server, so FLUSH PRIVILEGES removes it.
 type Server struct {
 	server.Client
-	datadir string
-	process *exec.Cmd
-	log     *program.LineWriter
-	ended   <-chan error // the result of the process, then closed
+	datadir   string
+	directory *os.File // datadir, for the path of the socket
+	process   *exec.Cmd
+	log       *program.LineWriter
+	gone      chan struct{} // closed when the process has ended
+	result    error         // of the process, once gone is closed
+	isStopped bool
+}
+
+// ownPrefix begins the names of the files that the scratch server has in datadir while it runs. The
+// directory of a database has no hyphen in its name.
+const ownPrefix = "holdfast-scratch-"
+
+// loginUser has all privileges and no password.
+const loginUser = "holdfast-scratch"
+
+// loginStatements create an account that is not in the data. With --skip-grant-tables none would be
+// needed, but the server would refuse all statements on accounts and events.
+var loginStatements = []string{
+	"REPLACE INTO mysql.global_priv VALUES ('localhost', '" + loginUser + `', '{"access": 18446744073709551615}')`,
+	"FLUSH PRIVILEGES",
+	"DELETE FROM mysql.global_priv WHERE Host = 'localhost' AND User = '" + loginUser + "'",
+}
+
+// loginFile has loginStatements. Only the scratch server sees it.
+const loginFile = "/etc/holdfast-scratch.sql"
+
+// fixedOptions take precedence over those of the source.
+var fixedOptions = []string{
+	// Relative paths, because the kernel limits the length of the path of a socket.
+	"--socket=" + ownPrefix + "socket", "--pid-file=" + ownPrefix + "pid", "--init-file=" + loginFile,
+	"--skip-networking", "--skip-log-bin", "--wsrep-on=OFF", "--event-scheduler=OFF", "--performance-schema=OFF",
+	// The server ignores DATA DIRECTORY and INDEX DIRECTORY, and creates all tables in datadir.
+	"--skip-symbolic-links",
+	"--innodb-buffer-pool-size=256M", "--innodb-buffer-pool-dump-at-shutdown=OFF", "--innodb-flush-log-at-trx-commit=0",
+	"--max-allowed-packet=1G", "--plugin-maturity=unknown",
+	"--skip-slave-start", "--relay-log=" + relayBase, "--relay-log-index=" + relayBase, "--replicate-same-server-id",
+	// By default, the replication thread replaces a table that exists, which would hide a wrong replay.
+	"--slave-ddl-exec-mode=STRICT",
+	// The source has accepted each statement, maybe with other settings in its session.
+	"--system-versioning-alter-history=KEEP", "--innodb-strict-mode=OFF", "--skip-strict-password-validation",
+	// The data can list these plugins, but not their settings.
+	"--loose-simple-password-check=OFF", "--loose-cracklib-password-check=OFF", "--loose-password-reuse-check=OFF", "--loose-sql-error-log=OFF",
 }
 
 // shutdownLimit is how long the scratch server may take to stop.
@@ -41,61 +83,101 @@ func Start(ctx context.Context, r program.Runner, datadir string) (*Server, erro
 	if err != nil {
 		return nil, err
 	}
-	const login = `INSERT INTO mysql.global_priv VALUES ('localhost', 'holdfast-scratch', '{"access":18446744073709551615}');
-FLUSH PRIVILEGES;
-DELETE FROM mysql.global_priv WHERE User = 'holdfast-scratch';
-`
-	if err := os.WriteFile(filepath.Join(datadir, "xtrabackup_init"), []byte(login), 0o600); err != nil {
+	if datadir, err = filepath.Abs(datadir); err != nil {
 		return nil, err
 	}
-	// The server accepts every client, so only root and its own user may reach the socket.
+	seal, err := readSeal(datadir)
+	if err != nil {
+		return nil, err
+	}
+	seal.Files[loginFile] = []byte(strings.Join(loginStatements, ";\n") + ";\n")
+	// The login has no password, so only root and the user of the server may reach the socket.
 	if err := errors.Join(os.Chmod(datadir, 0o700), server.ChownToServer(datadir)); err != nil {
 		return nil, err
 	}
-	socket := filepath.Join(datadir, "socket")
 	// After an interruption, these data are not used. MariaDB 11.8 can hang if it gets SIGTERM while it
 	// starts, and would then keep the lock of this node.
-	cmd := r.Prepare(ctx, program.Program{Account: account, Dir: datadir, Stop: syscall.SIGKILL, Command: []string{
-		"mariadbd", "--defaults-file=" + filepath.Join(datadir, optionFile), "--datadir=" + datadir,
-		// A relative path, because the kernel limits the length of the path of a socket.
-		"--socket=socket", "--pid-file=" + filepath.Join(datadir, "pid"), "--skip-networking", "--skip-log-bin", "--skip-slave-start",
-		"--wsrep-on=OFF", "--init-file=" + filepath.Join(datadir, "xtrabackup_init"), "--event-scheduler=OFF", "--performance-schema=OFF",
-		"--tmpdir=" + datadir, "--innodb-buffer-pool-size=256M", "--innodb-buffer-pool-dump-at-shutdown=OFF",
-		"--max-allowed-packet=1G", "--plugin-maturity=unknown",
-		// Otherwise a replay stops at a change of a table with system versioning.
-		"--system-versioning-alter-history=KEEP",
-	}})
-	s := &Server{datadir: datadir, process: cmd, log: &program.LineWriter{}}
-	s.Client = server.Client{Runner: r, Options: []string{"--no-defaults", "--socket=" + socket, "--user=holdfast-scratch"}}
-	cmd.Stderr = s.log
-	if err := cmd.Start(); err != nil {
-		return nil, program.Error(ctx, "mariadbd", err, "")
+	p := program.Program{Account: account, Dir: datadir, Stop: syscall.SIGKILL, Seal: seal, Env: []string{"TZ=:" + localZone}, Command: append([]string{
+		"mariadbd", "--defaults-file=" + filepath.Join(datadir, server.OptionFile), "--datadir=" + datadir, "--tmpdir=" + datadir,
+	}, fixedOptions...)}
+	s := &Server{datadir: datadir, process: r.Prepare(ctx, p), log: &program.LineWriter{}}
+	if s.directory, err = os.Open(datadir); err != nil {
+		return nil, err
 	}
-	s.ended = waitFor(cmd)
+	s.Client = server.Client{Runner: r, Options: []string{"--no-defaults", "--socket=" + s.socket(), "--user=" + loginUser}}
+	s.process.Stderr = s.log
+	if err := s.launch(p); err != nil {
+		return nil, errors.Join(program.Error(ctx, "mariadbd", err, ""), s.directory.Close())
+	}
+	if err = s.waitForLogin(ctx); err == nil {
+		err = s.rebuildMovedTables(ctx)
+	}
+	if err != nil {
+		return nil, cmp.Or(fmt.Errorf("start a server with the restored data: %w", err), s.Stop())
+	}
+	return s, nil
+}
+
+// socket returns a path of the socket that is short enough, however long that of datadir is.
+func (s *Server) socket() string {
+	return fmt.Sprintf("/proc/%d/fd/%d/%ssocket", os.Getpid(), s.directory.Fd(), ownPrefix)
+}
+
+// launch starts the process.
+func (s *Server) launch(p program.Program) error {
+	ended, err := program.Start(s.process, p)
+	if err != nil {
+		return err
+	}
+	s.gone = make(chan struct{})
+	go func() {
+		s.result = <-ended
+		close(s.gone)
+	}()
+	return nil
+}
+
+// waitForLogin waits until the server answers.
+func (s *Server) waitForLogin(ctx context.Context) error {
 	for begin := time.Now(); ; {
 		select {
-		case err := <-s.ended:
-			return nil, fmt.Errorf("start a server with the restored data: %w", program.Error(ctx, "mariadbd", errors.Join(err, errors.New("ended")), errorLines(s.log.Tail.String())))
-		case <-time.After(200 * time.Millisecond):
+		case <-s.gone:
+			return s.endError(ctx)
+		case <-time.After(100 * time.Millisecond):
 		}
 		_, err := s.Query(ctx, "SELECT 1;")
-		if err == nil {
-			return s, nil
-		}
-		if time.Since(begin) > startLimit {
-			return nil, cmp.Or(fmt.Errorf("the server with the restored data does not answer: %w", err), s.Stop())
+		if err == nil || time.Since(begin) > startLimit || strings.Contains(err.Error(), "Access denied") {
+			return err
 		}
 	}
 }
 
-// waitFor returns a channel that gets the result of a process when it ends, and is then closed.
-func waitFor(process *exec.Cmd) <-chan error {
-	ended := make(chan error, 1)
-	go func() {
-		ended <- process.Wait()
-		close(ended)
-	}()
-	return ended
+// endError returns why the process has ended.
+func (s *Server) endError(ctx context.Context) error {
+	return program.Error(ctx, "mariadbd", cmp.Or(s.result, errors.New("ended")), errorLines(s.log.Tail.String()))
+}
+
+// rebuildMovedTables rebuilds the tables of InnoDB that had a DATA DIRECTORY. Their files are in datadir,
+// but InnoDB still has a flag for them, with which a server crashes at ALTER TABLE ... FORCE. A damaged
+// table stays as it is: Check reports it, and the other tables can be restored.
+func (s *Server) rebuildMovedTables(ctx context.Context) error {
+	const hasDataDirectory = "FLAG & 64"
+	rows, err := s.QueryLong(ctx, "SELECT DISTINCT QUOTED_NAME FROM "+server.InnoDBTables+" WHERE "+hasDataDirectory+
+		" AND NAME NOT REGEXP BINARY '/(#sql|FTS_[0-9a-f]{16}_)';")
+	if err != nil {
+		return err
+	}
+	for _, table := range slices.Concat(rows...) {
+		_, err := s.QueryLong(ctx, "SET SESSION foreign_key_checks = 0, check_constraint_checks = 0, sql_mode = 'ALLOW_INVALID_DATES';"+
+			" ALTER TABLE "+table+" FORCE, ALGORITHM = COPY;")
+		if err == nil {
+			continue
+		}
+		if checked, _ := s.QueryLong(ctx, "CHECK TABLE "+table+";"); checkProblem(checked) == "" {
+			return fmt.Errorf("rebuild the table %s without its DATA DIRECTORY: %w", table, err)
+		}
+	}
+	return nil
 }
 
 // errorLines returns the lines that the server marks as errors.
@@ -109,28 +191,24 @@ func errorLines(log string) string {
 	return found.String()
 }
 
-// Stop ends the server in order and waits for it. After shutdownLimit, it kills the server. It returns nil
-// for a server whose end an earlier call has reported.
+// Stop ends the server in order, waits for it, and removes its own files. After shutdownLimit, it kills the
+// server. A second call does nothing.
 func (s *Server) Stop() error {
+	if s.isStopped {
+		return nil
+	}
+	s.isStopped = true
 	limit := time.AfterFunc(shutdownLimit, func() { _ = s.process.Process.Kill() })
 	defer limit.Stop()
-	if err := s.process.Process.Signal(syscall.SIGTERM); err != nil && !errors.Is(err, os.ErrProcessDone) {
-		return fmt.Errorf("stop the server with the restored data: %w", err)
-	}
-	if err := <-s.ended; err != nil {
+	_ = s.process.Process.Signal(syscall.SIGTERM) // it may have ended
+	<-s.gone
+	_ = s.directory.Close() // only read
+	// With the files of the replay's connection, a server would start as a replica.
+	err := removeFiles(s.datadir, func(name string) bool {
+		return strings.HasPrefix(name, ownPrefix) || strings.HasSuffix(name, "-holdfast.info") || name == "multi-master.info"
+	})
+	if err := cmp.Or(s.result, err); err != nil {
 		return fmt.Errorf("stop the server with the restored data: %w", err)
 	}
 	return nil
-}
-
-// Restart stops the server and starts it again.
-func (s *Server) Restart(ctx context.Context) error {
-	if err := s.Stop(); err != nil {
-		return err
-	}
-	next, err := Start(ctx, s.Runner, s.datadir)
-	if err == nil {
-		*s = *next
-	}
-	return err
 }

@@ -12,6 +12,7 @@ import (
 	"holdfast/internal/backup/disk/disktest"
 	"holdfast/internal/backup/server"
 	"holdfast/internal/backup/store"
+	"holdfast/internal/program"
 	"holdfast/tests/executable"
 )
 
@@ -30,13 +31,11 @@ func TestDeleteBackupFiles(t *testing.T) {
 	}
 }
 
-// If the scratch server does not start again after a replay, stop is called for a process that has already ended.
 func TestStopTwice(t *testing.T) {
-	process := exec.Command("sleep", "600")
-	if err := process.Start(); err != nil {
+	s := Server{process: exec.Command("sleep", "600"), datadir: t.TempDir()}
+	if err := s.launch(program.Program{}); err != nil {
 		t.Fatal(err)
 	}
-	s := Server{process: process, ended: waitFor(process)}
 	if err := s.Stop(); err == nil {
 		t.Error("the first stop returned no error, but a signal ended the process")
 	}

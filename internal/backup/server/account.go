@@ -30,7 +30,7 @@ func ChownToServer(directory string) error {
 	if err != nil {
 		return err
 	}
-	return filepath.WalkDir(directory, func(path string, _ os.DirEntry, err error) error {
+	return filepath.WalkDir(resolveLinks(directory), func(path string, _ os.DirEntry, err error) error {
 		if err != nil {
 			return err
 		}

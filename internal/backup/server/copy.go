@@ -17,13 +17,16 @@ import (
 
 // Manifest has what the restored data must contain. It is stored as a file with the copy.
 type Manifest struct {
-	Tables []string         `json:"tables"` // that the server had before and after the copy
+	Tables []string         `json:"tables"` // that the server had before the copy and at its end
 	Rows   map[string]int64 `json:"rows"`   // by table, at the end of the copy
 	// Options are lines for the option file of the scratch server: settings and plugins of the
 	// server. A backup from an older version has none.
 	Options []string `json:"options,omitempty"`
+	// Zone is the time zone SYSTEM of the server. A backup from an older version has none.
+	Zone []Offset `json:"zone,omitempty"`
 }
 
+// ManifestFile is the name of the manifest in a copy.
 const ManifestFile = "holdfast-backup.json"
 
 // blockLimit is how long a backup may keep the server from committing. Usually this takes a second
@@ -37,7 +40,7 @@ const blockLimit = 2 * time.Minute
 // Only at the end the server blocks its own commits. The other nodes do not wait for it meanwhile,
 // because it desyncs itself (MDEV-23080). So wsrep_desync is not needed here.
 func (c Client) CopyData(ctx context.Context, dir string, l Layout, b *catalog.Backup, base catalog.Backup) error {
-	before, err := c.ListTables(ctx, AllTables)
+	before, err := c.ListNames(ctx, AllTables)
 	if err != nil {
 		return err
 	}
@@ -45,9 +48,16 @@ func (c Client) CopyData(ctx context.Context, dir string, l Layout, b *catalog.B
 	if err != nil {
 		return err
 	}
+	var m Manifest
+	if m.Options, err = c.readOptions(ctx); err != nil {
+		return err
+	}
+	if m.Zone, err = c.readZone(ctx); err != nil {
+		return err
+	}
 	counter := c.newRowCounter(ctx, counted)
 	defer counter.close()
-	args := append(append([]string{"mariadb-backup"}, c.Options...), "--backup", "--galera-info", "--target-dir="+dir)
+	args := c.CommandOf("mariadb-backup", "--backup", "--galera-info", "--target-dir="+dir)
 	if base.ID != "" {
 		args = append(args, "--incremental-lsn="+base.LSN)
 	}
@@ -61,6 +71,7 @@ func (c Client) CopyData(ctx context.Context, dir string, l Layout, b *catalog.B
 		switch {
 		case strings.HasSuffix(line, "Acquired locks for BACKUP STAGE BLOCK_DDL"):
 			limit.Reset(blockLimit)
+			counter.readSchema()
 		case strings.HasSuffix(line, "Acquired locks for BACKUP STAGE BLOCK_COMMIT"):
 			counter.begin()
 		case strings.HasSuffix(line, "Executing BACKUP STAGE END"):
@@ -70,12 +81,7 @@ func (c Client) CopyData(ctx context.Context, dir string, l Layout, b *catalog.B
 	if err != nil {
 		return fmt.Errorf("copy the data of this server: %w", err)
 	}
-	after, err := c.ListTables(ctx, AllTables)
-	if err != nil {
-		return err
-	}
-	options, err := c.readOptions(ctx)
-	if err != nil {
+	if err := resolveKeyFiles(dir, l.Datadir); err != nil {
 		return err
 	}
 	if err := readPosition(dir, l, b); err != nil {
@@ -86,27 +92,8 @@ func (c Client) CopyData(ctx context.Context, dir string, l Layout, b *catalog.B
 	if err != nil || counts.seqno != b.Seqno || l.Logs != "" && gtid != b.GTID {
 		return errors.New("the rows of the server could not be counted at the end of the copy, so the copy cannot be proven; run the command again")
 	}
-	return disk.WriteJSON(filepath.Join(dir, ManifestFile), Manifest{Tables: intersection(before, after), Rows: counts.rows, Options: options}, 0o600)
-}
-
-// optionsQuery returns the settings that decide how the server executes a statement from the binary
-// logs, and that are not in these logs, and the libraries of its plugins. mariadb-backup itself
-// stores the options of encryption plugins. A scratch server has no use for plugins that check new
-// passwords or write a log.
-const optionsQuery = `SELECT CONCAT('loose_', LOWER(VARIABLE_NAME), '=', VARIABLE_VALUE) FROM information_schema.GLOBAL_VARIABLES
-	WHERE VARIABLE_NAME IN ('lower_case_table_names', 'old_mode', 'default_storage_engine', 'explicit_defaults_for_timestamp',
-		'innodb_strict_mode', 'innodb_default_row_format', 'innodb_ft_enable_stopword', 'innodb_ft_min_token_size',
-		'innodb_ft_max_token_size', 'ft_min_word_len', 'ft_max_word_len')
-	UNION SELECT CONCAT('plugin_load_add=', PLUGIN_LIBRARY) FROM information_schema.PLUGINS
-	WHERE PLUGIN_STATUS = 'ACTIVE' AND PLUGIN_LIBRARY IS NOT NULL AND PLUGIN_TYPE NOT IN ('ENCRYPTION', 'AUDIT', 'PASSWORD VALIDATION');`
-
-// readOptions returns the options with which a scratch server can replace this server.
-func (c Client) readOptions(ctx context.Context) ([]string, error) {
-	rows, err := c.Query(ctx, optionsQuery)
-	if err != nil {
-		return nil, fmt.Errorf("read the settings of the server: %w", err)
-	}
-	return firstColumn(rows), nil
+	m.Tables, m.Rows = intersection(before, counts.tables), counts.rows
+	return disk.WriteJSON(filepath.Join(dir, ManifestFile), m, 0o600)
 }
 
 // Conditions for tables in information_schema.
@@ -121,8 +108,16 @@ const (
 // ListTables returns the tables of the server as `database`.`table`, the smallest first. condition
 // is an SQL condition for the rows of information_schema.TABLES.
 func (c Client) ListTables(ctx context.Context, condition string) ([]string, error) {
-	rows, err := c.QueryLong(ctx, "SELECT CONCAT('`', REPLACE(TABLE_SCHEMA, '`', '``'), '`.`', REPLACE(TABLE_NAME, '`', '``'), '`')"+
-		" FROM information_schema.TABLES WHERE "+condition+" ORDER BY DATA_LENGTH;")
+	return c.ListNames(ctx, condition+" ORDER BY DATA_LENGTH")
+}
+
+// quotedName is an expression for `database`.`table`.
+const quotedName = "CONCAT('`', REPLACE(TABLE_SCHEMA, '`', '``'), '`.`', REPLACE(TABLE_NAME, '`', '``'), '`')"
+
+// ListNames is ListTables in any order. The server opens no table for it, which takes long, and which
+// connects a FEDERATED table to its server.
+func (c Client) ListNames(ctx context.Context, condition string) ([]string, error) {
+	rows, err := c.QueryLong(ctx, "SELECT "+quotedName+" FROM information_schema.TABLES WHERE "+condition+";")
 	if err != nil {
 		return nil, fmt.Errorf("read the list of tables: %w", err)
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -14,19 +15,26 @@ import (
 
 // rowCounts are the numbers of rows of the source at one position.
 type rowCounts struct {
-	seqno int64  // the last transaction of Galera
-	gtids string // the last transactions in the binary log
-	rows  map[string]int64
+	seqno  int64    // the last transaction of Galera
+	gtids  string   // the last transactions in the binary log
+	tables []string // all tables and views
+	rows   map[string]int64
 }
 
 // rowCounter counts the rows of the source while it is copied. It opens a snapshot of the data at
 // the moment at which the copy ends: while commits are blocked. So the counts of the restored copy
 // must be the same, however busy the cluster is.
+//
+// A snapshot does not protect against DDL, which goes on when the copy has ended: after RENAME TABLE or
+// EXCHANGE PARTITION a name has other rows, and Galera aborts a transaction that is in the way of DDL. So
+// a count is used only if the transaction is still open afterwards, and if InnoDB then has the same IDs
+// for the table as at the end of the copy. From its count on, the transaction has a lock on the table.
 type rowCounter struct {
 	cancel     context.CancelFunc
 	statements *io.PipeWriter
 	tables     []string
 	ended      chan string
+	schemaSent chan struct{} // nil before readSchema
 	hasStarted bool
 }
 
@@ -34,10 +42,9 @@ type rowCounter struct {
 // tables come first.
 const countTime = 30 * time.Second
 
-// counterOptions keep the connection open during a long copy, and read at once although the server
-// does not commit. They end a statement after countTime, because the server does not notice that
-// its client has gone.
-const counterOptions = "SET SESSION wait_timeout = 604800, wsrep_sync_wait = 0, max_statement_time = 30;\n"
+// counterOptions end a statement after countTime, because the server does not notice that its client has
+// gone.
+const counterOptions = "SET SESSION max_statement_time = 30;\n"
 
 // newRowCounter connects to the server. The caller must close the rowCounter.
 func (c Client) newRowCounter(ctx context.Context, tables []string) *rowCounter {
@@ -66,14 +73,50 @@ func (r *rowCounter) close() {
 // positionQuery returns the position of the server.
 const positionQuery = "SELECT 'position', VARIABLE_VALUE, @@gtid_binlog_pos FROM information_schema.GLOBAL_STATUS WHERE VARIABLE_NAME = 'WSREP_LAST_COMMITTED';\n"
 
+// InnoDBTables is a derived table with the ID and FLAG of each table, partition and full-text index of
+// InnoDB. NAME is InnoDB's name for it, and QUOTED_NAME is `database`.`table`.
+const InnoDBTables = "(SELECT " + quotedName + ` AS QUOTED_NAME, NAME, TABLE_ID, FLAG FROM (SELECT NAME, TABLE_ID, FLAG,
+	CONVERT(CONVERT(CAST(SUBSTRING_INDEX(NAME, '/', 1) AS BINARY) USING filename) USING utf8mb4) COLLATE utf8mb4_bin AS TABLE_SCHEMA,
+	CONVERT(CONVERT(CAST(SUBSTRING_INDEX(SUBSTRING_INDEX(NAME, '/', -1), '#', 1) AS BINARY) USING filename) USING utf8mb4) COLLATE utf8mb4_bin AS TABLE_NAME
+	FROM information_schema.INNODB_SYS_TABLES) AS decoded) AS innodb_tables`
+
+// identityQuery returns a query for a checksum of the IDs of each table. kind is the first field of its rows.
+func identityQuery(kind, condition string) string {
+	return "SELECT '" + kind + "', QUOTED_NAME, SUM(CRC32(CONCAT(NAME, ' ', TABLE_ID))) FROM " + InnoDBTables + " WHERE " + condition + " GROUP BY QUOTED_NAME;\n"
+}
+
+// readSchema reads the tables, which must be done while DDL is blocked. It does not wait. The queries
+// open no table, so they wait for no lock.
+func (r *rowCounter) readSchema() {
+	if r.schemaSent != nil {
+		return
+	}
+	r.schemaSent = make(chan struct{})
+	go func() {
+		defer close(r.schemaSent)
+		fmt.Fprint(r.statements, "SELECT 'table', "+quotedName+" FROM information_schema.TABLES;\n"+identityQuery("copied", "TRUE"))
+	}()
+}
+
 // begin opens the snapshot and starts to count. It does not wait.
 func (r *rowCounter) begin() {
+	r.readSchema()
 	r.hasStarted = true
 	go func() {
 		time.AfterFunc(countTime, r.cancel)
+		<-r.schemaSent
 		fmt.Fprint(r.statements, positionQuery+"START TRANSACTION WITH CONSISTENT SNAPSHOT;\n"+positionQuery)
-		for _, table := range r.tables {
-			fmt.Fprint(r.statements, CountStatement(table))
+		// To read IDs, the server reads those of all tables, so it does this for several tables at once.
+		// The groups get smaller as the tables get larger, because an unfinished group is lost.
+		for rest := r.tables; len(rest) > 0; {
+			group := rest[:min(max(1, len(rest)/4), 500)]
+			rest = rest[len(group):]
+			names := make([]string, len(group))
+			for i, table := range group {
+				names[i] = QuoteText(table)
+				fmt.Fprintf(r.statements, "SELECT 'count', %s, COUNT(*) FROM %s;\n", names[i], table)
+			}
+			fmt.Fprint(r.statements, identityQuery("counted", "QUOTED_NAME IN ("+strings.Join(names, ", ")+")")+"SELECT 'open', @@in_transaction;\n")
 		}
 		r.statements.Close()
 	}()
@@ -111,10 +154,35 @@ func ParseRowCounts(rows [][]string) map[string]int64 {
 // parseCounts reads the output of a rowCounter. It returns the zero value if there was a write
 // while the snapshot was opened.
 func parseCounts(out string) rowCounts {
-	rows := splitRows(out[:strings.LastIndex(out, "\n")+1]) // the client may have been stopped in the middle of a line
-	if len(rows) < 2 || len(rows[0]) != 3 || !slices.Equal(rows[0], rows[1]) {
+	counts := rowCounts{rows: map[string]int64{}}
+	var positions [][]string
+	copied, group, isSame := map[string]string{}, map[string]int64{}, map[string]bool{}
+	for _, row := range splitRows(out[:strings.LastIndex(out, "\n")+1]) { // the client may have been stopped in the middle of a line
+		switch kind := row[0]; {
+		case kind == "table" && len(row) == 2:
+			counts.tables = append(counts.tables, row[1])
+		case kind == "open" && len(row) == 2:
+			for table, n := range group {
+				if row[1] == "1" && isSame[table] {
+					counts.rows[table] = n
+				}
+			}
+			clear(group)
+		case len(row) != 3:
+		case kind == "position":
+			positions = append(positions, row)
+		case kind == "copied":
+			copied[row[1]] = row[2]
+		case kind == "counted":
+			isSame[row[1]] = copied[row[1]] == row[2]
+		case kind == "count":
+			maps.Copy(group, ParseRowCounts([][]string{row[1:]}))
+		}
+	}
+	if len(positions) != 2 || !slices.Equal(positions[0], positions[1]) {
 		return rowCounts{}
 	}
-	seqno, _ := strconv.ParseInt(rows[0][1], 10, 64) // 0 is the position of no copy
-	return rowCounts{seqno: seqno, gtids: rows[0][2], rows: ParseRowCounts(rows[2:])}
+	counts.seqno, _ = strconv.ParseInt(positions[0][1], 10, 64) // 0 is the position of no copy
+	counts.gtids = positions[0][2]
+	return counts
 }

@@ -32,10 +32,12 @@ func (c Client) ReadCluster(ctx context.Context, datadir string) (uuid string, i
 const queryTime = time.Minute
 
 // Client runs statements with the command mariadb, which logs in as it does for root in a shell:
-// through the socket, or with the options in /root/.my.cnf.
+// through the socket, with the user and password in /root/.my.cnf, if there are any.
 type Client struct {
 	program.Runner
-	Options []string // before all other options: --defaults-file and the like
+	// Options say where the login is: --defaults-file, or --no-defaults with --socket and --user. Command
+	// and CommandOf use them.
+	Options []string
 }
 
 // Query returns the rows of the statements, with their fields.
@@ -52,12 +54,6 @@ func (c Client) QueryLong(ctx context.Context, statements string) ([][]string, e
 		return nil, err
 	}
 	return splitRows(out), nil
-}
-
-// Command returns the command line of the client. Without --binary-mode, the client would execute
-// commands in its input, and \! runs a program as root.
-func (c Client) Command(args ...string) []string {
-	return append(append(append([]string{"mariadb"}, c.Options...), "--binary-mode"), args...)
 }
 
 // splitRows splits the output of mariadb --batch into fields. Any user who may create a table can

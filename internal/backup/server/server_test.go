@@ -96,17 +96,55 @@ func TestTableNames(t *testing.T) {
 
 func TestParseCounts(t *testing.T) {
 	t.Parallel()
-	const rows = "`app`.`t`\t2100\n`app`.`u`\t0\n"
+	const schema = "table\tt\ntable\tu\ncopied\tt\t7\ncopied\tu\t8\n"
 	const position = "position\t10\t1-1-8\n"
-	if c := parseCounts(position + position + rows); c.seqno != 10 || c.gtids != "1-1-8" || c.rows["`app`.`t`"] != 2100 || len(c.rows) != 2 {
-		t.Errorf("%+v", c)
+	const first = "count\tt\t2100\ncounted\tt\t7\nopen\t1\n"
+	for name, test := range map[string]struct {
+		second string
+		want   int
+	}{
+		"both tables":             {"count\tu\t0\ncounted\tu\t8\nopen\t1\n", 2},
+		"a stopped client":        {"count\tu\t0\ncounted\tu\t8\nopen\t1", 1},
+		"an aborted transaction":  {"count\tu\t0\ncounted\tu\t8\nopen\t0\n", 1},
+		"another table":           {"count\tu\t0\ncounted\tu\t9\nopen\t1\n", 1},
+		"a table without its IDs": {"count\tu\t0\nopen\t1\n", 1},
+		"a dropped table":         {"open\t1\n", 1},
+	} {
+		c := parseCounts(schema + position + position + first + test.second)
+		if c.seqno != 10 || c.gtids != "1-1-8" || c.rows["t"] != 2100 || len(c.rows) != test.want || !slices.Equal(c.tables, []string{"t", "u"}) {
+			t.Errorf("%s: %+v; want %d counts", name, c, test.want)
+		}
 	}
-	if c := parseCounts(position + position + "`app`.`t`\t21"); len(c.rows) > 0 {
-		t.Errorf("a truncated number is accepted: %+v", c)
+	for _, out := range []string{position + "position\t11\t1-1-9\n" + first, position, ""} {
+		if c := parseCounts(schema + out); c.seqno != 0 || len(c.rows) > 0 {
+			t.Errorf("%q does not have two equal positions, but is accepted: %+v", out, c)
+		}
 	}
-	for _, out := range []string{position + "position\t11\t1-1-9\n" + rows, position, ""} {
-		if c := parseCounts(out); c.seqno != 0 || len(c.rows) > 0 {
-			t.Errorf("%q does not begin with two equal positions, but is accepted: %+v", out, c)
+}
+
+func TestLoginFile(t *testing.T) {
+	t.Parallel()
+	const printed = "--socket=/run/s\n--database=mysql\n--safe-updates\n--loose_user=admin\n--password\n--pass=a\"#\\ b\n--host=db2\n--user-x=1\n"
+	if got, want := loginFile(printed), "[client]\nsocket=\"/run/s\"\nuser=\"admin\"\npassword=\"a\\\"#\\\\ b\"\n"; got != want {
+		t.Errorf("%q, want %q", got, want)
+	}
+}
+
+func TestFindChanges(t *testing.T) {
+	t.Parallel()
+	for _, zone := range [][]Offset{{{0, 32400}}, {{0, -2670}, {63593070, 0}, {70000001, 3600}, {zoneStep * 1000, 0}, {zoneStep*1002 + 1, 60}}} {
+		got, err := findChanges(func(times []int64) (offsets []Offset, _ error) {
+			for _, at := range times {
+				i := len(zone) - 1
+				for zone[i].From > at {
+					i--
+				}
+				offsets = append(offsets, Offset{at, zone[i].Seconds})
+			}
+			return offsets, nil
+		})
+		if err != nil || !slices.Equal(got, zone) {
+			t.Errorf("%v, %v; want %v", got, err, zone)
 		}
 	}
 }

@@ -1,0 +1,115 @@
+package scratch
+
+import (
+	"bytes"
+	"compress/zlib"
+	"context"
+	"encoding/base64"
+	"encoding/binary"
+	"fmt"
+	"hash/crc32"
+	"io"
+	"regexp"
+	"slices"
+
+	"holdfast/internal/backup/server"
+)
+
+// eventStatement is CREATE EVENT or ALTER EVENT in a binary log. The replication thread would give each
+// such event the status SLAVESIDE_DISABLED, so a session executes the statement.
+type eventStatement struct {
+	offset        int64
+	format, query []byte // events of the binary log; the query is not compressed
+	invoker       string // user@host of the session that has sent the statement; "" if it does not matter
+}
+
+// eventPattern finds these statements, also in the versioned comments of a dump. It also matches some
+// other definitions, which a session executes just as well.
+var eventPattern = regexp.MustCompile(`(?is)\b(CREATE|ALTER|DEFINER\b.*?)(\s|/\*M?!\d*|\*/|/\*.*?\*/|(--|#)[^\n]*\n)+EVENT\b`)
+
+// parseEventStatement returns nil if query is nil or another statement. format is the format description
+// event of the query, and offset that of its transaction.
+func parseEventStatement(format, query []byte, offset int64) (*eventStatement, error) {
+	const databaseSizeField, variablesSizeField, variablesField = headerSize + 8, headerSize + 11, headerSize + 13
+	if len(query) < variablesField { // the replication thread reports damaged events
+		return nil, nil
+	}
+	checksumSize := 0
+	if format[len(format)-crc32.Size-1] != 0 { // the algorithm
+		checksumSize = crc32.Size
+	}
+	variablesEnd := variablesField + int(binary.LittleEndian.Uint16(query[variablesSizeField:]))
+	textStart, textEnd := variablesEnd+int(query[databaseSizeField])+1, len(query)-checksumSize
+	if textStart >= textEnd {
+		return nil, nil
+	}
+	text := query[textStart:textEnd]
+	if query[typeField] == compressedQueryEvent { // which BINLOG does not accept
+		var err error
+		if text, err = uncompress(text); err != nil {
+			return nil, fmt.Errorf("the statement at byte %d is damaged: %w", offset, err)
+		}
+		query = slices.Concat(query[:textStart], text)
+		query[typeField] = queryEvent
+		binary.LittleEndian.PutUint32(query[sizeField:], uint32(len(query)+checksumSize))
+		if checksumSize > 0 {
+			query = binary.LittleEndian.AppendUint32(query, crc32.ChecksumIEEE(query))
+		}
+	}
+	if !eventPattern.Match(text) {
+		return nil, nil
+	}
+	return &eventStatement{offset: offset, format: format, query: query, invoker: findInvoker(query[variablesField:variablesEnd])}, nil
+}
+
+// uncompress returns the text of a compressed query. The first byte tells how many bytes its size has.
+func uncompress(data []byte) ([]byte, error) {
+	text, err := zlib.NewReader(bytes.NewReader(data[min(1+int(data[0]&7), len(data)):]))
+	if err != nil {
+		return nil, err
+	}
+	return io.ReadAll(text)
+}
+
+// findInvoker returns user@host from the status variables of a query event; "" if they have none. Each
+// variable is a code, and a value whose size depends on the code.
+func findInvoker(variables []byte) string {
+	const timeZone, catalog, invoker, collations = 5, 6, 11, 131
+	fixedSizes := map[byte]int{0: 4, 1: 8, 3: 4, 4: 6, 7: 2, 8: 2, 9: 8, 10: 4, 128: 3, 129: 8}
+	for len(variables) > 1 {
+		code, value := variables[0], variables[1:]
+		size, isKnown := fixedSizes[code]
+		switch count := int(value[0]); {
+		case code == timeZone, code == catalog:
+			size = 1 + count
+		case code == collations:
+			size = 1 + 4*count
+		case code == invoker && len(value) > 1+count:
+			user, host := value[1:1+count], value[2+count:]
+			return string(user) + "@" + string(host[:min(int(value[1+count]), len(host))])
+		case !isKnown:
+			return ""
+		}
+		variables = value[min(size, len(value)):]
+	}
+	return ""
+}
+
+// applyEventStatement executes a statement with the time and the settings that it had.
+func (p player) applyEventStatement(ctx context.Context, e *eventStatement) error {
+	binlog := func(event []byte) string { return "BINLOG '" + base64.StdEncoding.EncodeToString(event) + "'" }
+	originator := fmt.Sprintf("SET GLOBAL server_id = %d", binary.LittleEndian.Uint32(e.query[serverField:]))
+	if err := p.execute(ctx, originator, binlog(e.format)); err != nil {
+		return err
+	}
+	refusal := p.execute(ctx, binlog(e.query))
+	if err := p.execute(ctx, server.SessionSetup, "SET SESSION timestamp = DEFAULT"); err != nil {
+		return err
+	}
+	if refusal != nil || e.invoker == "" {
+		return p.explain(refusal, e.offset)
+	}
+	// ALTER EVENT makes the user of the session the definer.
+	_, err := p.session.ExecContext(ctx, "UPDATE mysql.event SET definer = ?, created = created, modified = modified WHERE definer = ?", e.invoker, loginUser+"@localhost")
+	return err
+}
