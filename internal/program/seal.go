@@ -39,16 +39,22 @@ var networkPaths = []string{"/etc/hosts", "/etc/resolv.conf", "/etc/ssl/certs"}
 // ends, and is then closed.
 //
 // Namespaces belong to a thread, and a process inherits those of the thread that starts it. The process
-// gets Pdeathsig when that thread ends, so the thread waits for it.
+// gets Pdeathsig when that thread ends, so the thread waits for it. Any thread that is free may be taken and
+// ended here, so every process with Pdeathsig must be started by this function.
 func Start(cmd *exec.Cmd, p Program) (<-chan error, error) {
 	started, ended := make(chan error), make(chan error, 1)
 	go onDisposableThread(func() {
+		if p.Seal == nil {
+			defer runtime.UnlockOSThread() // the thread is not changed, and can be used again
+		}
 		err := cmd.Err
 		// Only root can create namespaces, and other users cannot write the files of a server.
 		if err == nil && p.Seal != nil && os.Geteuid() == 0 {
-			path, _ := exec.LookPath(p.Command[0]) // the start reports a missing program
-			if err = p.Seal.enter(cmd.Path, path); err != nil {
-				err = fmt.Errorf("create a mount and a network namespace, which needs the capability CAP_SYS_ADMIN: %w", err)
+			var path string
+			if path, err = exec.LookPath(p.Command[0]); err == nil {
+				if err = p.Seal.enter(path, cmd.Path); err != nil {
+					err = fmt.Errorf("create a mount and a network namespace, which needs the capability CAP_SYS_ADMIN: %w", err)
+				}
 			}
 		}
 		if err == nil {
@@ -79,9 +85,10 @@ func onDisposableThread(f func()) {
 	<-isLocked
 }
 
-// enter moves the calling thread into the seal. programs are more readable files.
-func (s Seal) enter(programs ...string) error {
-	flags, readable := unix.CLONE_NEWNS|unix.CLONE_NEWNET, slices.Concat(systemPaths, s.Readable, programs)
+// enter moves the calling thread into the seal. program is the path of the program, and starter that of the
+// one that is executed first, such as nice.
+func (s Seal) enter(program, starter string) error {
+	flags, readable := unix.CLONE_NEWNS|unix.CLONE_NEWNET, slices.Concat(systemPaths, s.Readable, []string{program, starter})
 	if s.HasNetwork {
 		flags, readable = unix.CLONE_NEWNS, append(readable, networkPaths...)
 	}
@@ -106,6 +113,10 @@ func (s Seal) enter(programs ...string) error {
 		if err := errors.Join(os.MkdirAll(filepath.Dir(root+path), 0o755), os.WriteFile(root+path, content, 0o644)); err != nil {
 			return err
 		}
+	}
+	// mariadb-backup crashes without this link. The rest of /proc would lead to the files of other processes.
+	if err := errors.Join(os.MkdirAll(root+"/proc/self", 0o755), os.Symlink(program, root+"/proc/self/exe")); err != nil {
+		return err
 	}
 	for _, path := range readable {
 		if _, err := os.Stat(path); err != nil {

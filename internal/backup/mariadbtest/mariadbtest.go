@@ -11,6 +11,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"holdfast/internal/program"
 )
 
 // options are those of a node with packaging/backup/80-binary-logs.cnf, with small files. %[1]s is the
@@ -96,12 +98,13 @@ func (s *Server) Restart(t testing.TB) {
 	process, ended := exec.Command("sh", "-c", start, s.Option()), make(chan struct{})
 	process.Env = append(os.Environ(), s.Environment...)
 	process.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWNET}
-	if err := process.Start(); err != nil {
+	result, err := program.Start(process, program.Program{})
+	if err != nil {
 		t.Fatal(err)
 	}
 	s.process, s.ended = process, ended
 	go func() {
-		_ = process.Wait() // the log has the cause
+		<-result // the log has the cause
 		close(ended)
 	}()
 	for deadline := time.After(startLimit); ; {

@@ -111,13 +111,13 @@ func (c Client) ListTables(ctx context.Context, condition string) ([]string, err
 	return c.ListNames(ctx, condition+" ORDER BY DATA_LENGTH")
 }
 
-// quotedName is an expression for `database`.`table`.
-const quotedName = "CONCAT('`', REPLACE(TABLE_SCHEMA, '`', '``'), '`.`', REPLACE(TABLE_NAME, '`', '``'), '`')"
+// fullName is an expression for `database`.`table`.
+const fullName = "CONCAT('`', REPLACE(TABLE_SCHEMA, '`', '``'), '`.`', REPLACE(TABLE_NAME, '`', '``'), '`')"
 
 // ListNames is ListTables in any order. The server opens no table for it, which takes long, and which
 // connects a FEDERATED table to its server.
 func (c Client) ListNames(ctx context.Context, condition string) ([]string, error) {
-	rows, err := c.QueryLong(ctx, "SELECT "+quotedName+" FROM information_schema.TABLES WHERE "+condition+";")
+	rows, err := c.QueryLong(ctx, "SELECT "+fullName+" FROM information_schema.TABLES WHERE "+condition+";")
 	if err != nil {
 		return nil, fmt.Errorf("read the list of tables: %w", err)
 	}

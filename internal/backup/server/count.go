@@ -75,7 +75,7 @@ const positionQuery = "SELECT 'position', VARIABLE_VALUE, @@gtid_binlog_pos FROM
 
 // InnoDBTables is a derived table with the ID and FLAG of each table, partition and full-text index of
 // InnoDB. NAME is InnoDB's name for it, and QUOTED_NAME is `database`.`table`.
-const InnoDBTables = "(SELECT " + quotedName + ` AS QUOTED_NAME, NAME, TABLE_ID, FLAG FROM (SELECT NAME, TABLE_ID, FLAG,
+const InnoDBTables = "(SELECT " + fullName + ` AS QUOTED_NAME, NAME, TABLE_ID, FLAG FROM (SELECT NAME, TABLE_ID, FLAG,
 	CONVERT(CONVERT(CAST(SUBSTRING_INDEX(NAME, '/', 1) AS BINARY) USING filename) USING utf8mb4) COLLATE utf8mb4_bin AS TABLE_SCHEMA,
 	CONVERT(CONVERT(CAST(SUBSTRING_INDEX(SUBSTRING_INDEX(NAME, '/', -1), '#', 1) AS BINARY) USING filename) USING utf8mb4) COLLATE utf8mb4_bin AS TABLE_NAME
 	FROM information_schema.INNODB_SYS_TABLES) AS decoded) AS innodb_tables`
@@ -94,7 +94,7 @@ func (r *rowCounter) readSchema() {
 	r.schemaSent = make(chan struct{})
 	go func() {
 		defer close(r.schemaSent)
-		fmt.Fprint(r.statements, "SELECT 'table', "+quotedName+" FROM information_schema.TABLES;\n"+identityQuery("copied", "TRUE"))
+		fmt.Fprint(r.statements, "SELECT 'table', "+fullName+" FROM information_schema.TABLES;\n"+identityQuery("copied", "TRUE"))
 	}()
 }
 
