@@ -19,12 +19,13 @@ func TestProgramsEndWithParent(t *testing.T) {
 		p := Program{Command: []string{"sh", "-c", "echo $$; exec sleep 600"}, Stdout: os.Stdout}
 		if os.Getuid() == 0 {
 			p.Account = &syscall.Credential{Uid: 65534, Gid: 65534}
+			p.Seal = &Seal{Directory: os.Getenv("KILL_ME")}
 		}
 		_, _ = Runner{}.Run(t.Context(), p)
 		return
 	}
 	cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^TestProgramsEndWithParent$")
-	cmd.Env = append(os.Environ(), "KILL_ME=yes")
+	cmd.Env = append(os.Environ(), "KILL_ME="+t.TempDir())
 	out, err := cmd.StdoutPipe()
 	if err == nil {
 		err = cmd.Start()
@@ -72,6 +73,9 @@ func TestReason(t *testing.T) {
 			"Error writing file '/srv/b/ibdata1' (Errcode: 28 \"No space left on device\")"},
 		{"mariadb", "ERROR 2002 (HY000): Can't connect to local server through socket '/run/mysqld/mysqld.sock' (2)\n",
 			"ERROR 2002 (HY000): Can't connect to local server through socket '/run/mysqld/mysqld.sock' (2)"},
+		{"mariadb-backup, open files", "2027-01-04 20:40:11 0 [Note] InnoDB: At LSN: 80013: unable to open file ./k/y.ibd for tablespace 13\n" +
+			"[01] 2027-01-04 20:40:11 Copying ./shop/error.ibd to /srv/b/shop/error.ibd\n2027-01-04 20:40:11 0 [ERROR] InnoDB: Operating system error number 24 in a file operation.\n",
+			"InnoDB: Operating system error number 24 in a file operation (too many open files)"},
 		{"no line with an error", "one\ntwo\n\n", "two"},
 		{"no output", "", ""},
 	} {
@@ -103,6 +107,25 @@ func TestRun(t *testing.T) {
 	defer cancel()
 	if _, err := r.Run(ctx, Program{Command: []string{"sleep", "600"}}); err == nil || err.Error() != "sleep did not end in time" {
 		t.Errorf("timeout: %v", err)
+	}
+}
+
+// TestEnvironment: a program gets no option of MariaDB from the caller, and not its low limits.
+func TestEnvironment(t *testing.T) {
+	for _, name := range []string{"MYSQL_PWD", "MYSQL_HOME", "MARIADB_HOME", "TMPDIR", "UMASK", "HOME", "TZ"} {
+		t.Setenv(name, "callers")
+	}
+	var limit syscall.Rlimit
+	if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit); err != nil {
+		t.Fatal(err)
+	}
+	limit.Cur = 99
+	if err := syscall.Setrlimit(syscall.RLIMIT_NOFILE, &limit); err != nil {
+		t.Fatal(err)
+	}
+	out, err := Runner{}.Run(t.Context(), Program{Command: []string{"sh", "-c", `env | grep =callers; [ "$(ulimit -n)" -gt 99 ] && echo raised`}})
+	if err != nil || out != "raised\n" {
+		t.Errorf("%q, %v", out, err)
 	}
 }
 

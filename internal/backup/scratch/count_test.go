@@ -3,13 +3,14 @@
 package scratch
 
 import (
-	"fmt"
+	"os/exec"
+	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 
 	"holdfast/internal/program"
+	"holdfast/tests/executable"
 )
 
 // TestDefaults: options of the node and the caller, and global variables, change nothing but the login.
@@ -28,9 +29,15 @@ func TestDefaults(t *testing.T) {
 	if line := strings.Join(s.client.Command(), " "); strings.Contains(line, password[:4]) {
 		t.Errorf("the password is on the command line: %s", line)
 	}
-	for _, mode := range []string{"ANSI_QUOTES,NO_BACKSLASH_ESCAPES,ONLY_FULL_GROUP_BY", "ORACLE,EMPTY_STRING_IS_NULL"} {
-		query(t, s.client, "SET GLOBAL sql_mode = '"+mode+`', autocommit = 0, sql_select_limit = 1, max_join_size = 1, sql_safe_updates = 1, tx_read_only = 1,
-			tx_isolation = 'SERIALIZABLE', completion_type = 'RELEASE', system_versioning_asof = '2001-01-01', max_statement_time = 0.001, wsrep_sync_wait = 15;`)
+	if out, err := s.client.Run(t.Context(), program.Program{Command: s.client.CommandOf("mariadb-dump", "shop", "t")}); err != nil || !strings.Contains(out, "INSERT") {
+		t.Errorf("the dump has no rows: %v", err)
+	}
+	for _, mode := range []string{
+		"sql_mode = 'ORACLE,EMPTY_STRING_IS_NULL', autocommit = 0, sql_safe_updates = 1, tx_isolation = 'SERIALIZABLE', completion_type = 'RELEASE'," +
+			" system_versioning_asof = '2001-01-01', wsrep_sync_wait = 15, time_zone = '+05:00', lc_messages = 'de_DE'",
+		"sql_mode = 'ANSI_QUOTES,NO_BACKSLASH_ESCAPES,ONLY_FULL_GROUP_BY', sql_select_limit = 1, max_join_size = 1, tx_read_only = 1, max_statement_time = 0.01",
+	} {
+		query(t, s.client, "SET GLOBAL "+mode)
 		s.backUp(t)
 		query(t, s.client, "INSERT INTO shop.t SELECT MAX(id) + 1 FROM shop.t;")
 		restored, proof := s.prove(t)
@@ -50,58 +57,64 @@ func TestDefaults(t *testing.T) {
 	if _, err := s.client.Query(t.Context(), "SELECT nothing; SELECT 1;"); err == nil {
 		t.Error("the client goes on after an error")
 	}
-	if out, err := s.client.Run(t.Context(), program.Program{Command: s.client.CommandOf("mariadb-dump", "shop", "t")}); err != nil || !strings.Contains(out, "INSERT") {
-		t.Errorf("the dump has no rows: %v", err)
-	}
 }
 
-// TestCountingUnderLoad: other sessions write all the time, so also between the end of the copy and the
-// count of a table.
-func TestCountingUnderLoad(t *testing.T) {
-	s := newSource(t, "transaction_isolation = READ-COMMITTED", "innodb_flush_log_at_trx_commit = 0", "innodb_log_file_size = 96M")
-	s.Query(t, `CREATE DATABASE shop; USE shop; CREATE TABLE empty_ (id INT PRIMARY KEY); CREATE TABLE back (id INT PRIMARY KEY);
-		CREATE TABLE a (id INT PRIMARY KEY); CREATE TABLE b LIKE a; CREATE TABLE c LIKE a; CREATE TABLE p (id INT PRIMARY KEY) PARTITION BY HASH(id) PARTITIONS 1;
-		INSERT INTO a SELECT seq FROM seq_1_to_60001; INSERT INTO b SELECT seq FROM seq_1_to_60002;
-		INSERT INTO c SELECT seq FROM seq_1_to_60003; INSERT INTO p SELECT seq FROM seq_1_to_60004; ANALYZE TABLE a, b, c, p;`)
-	inserts := "USE shop;"
-	for i := range 6 {
-		s.Query(t, fmt.Sprintf("USE shop; CREATE TABLE t%d (id INT AUTO_INCREMENT PRIMARY KEY); INSERT INTO t%[1]d SELECT seq FROM seq_1_to_30000; ANALYZE TABLE t%[1]d", i))
-		inserts += fmt.Sprintf("INSERT INTO t%d VALUES ();", i)
-	}
-	const all = 13
-	for _, test := range []struct{ name, statements string }{
-		{"only rows", "DO 1;"},
-		{"truncate", "TRUNCATE empty_;"},
-		{"swapped tables", "RENAME TABLE a TO swap, b TO a, swap TO b;"},
-		{"exchanged partition", "ALTER TABLE p EXCHANGE PARTITION p0 WITH TABLE c;"},
-		{"dropped and created", "DROP TABLE back; DO SLEEP(0.05); CREATE TABLE back (id INT PRIMARY KEY); INSERT INTO back VALUES (1);"},
+// wrap makes the test run a shell script instead of a program, whose path is then in $real.
+func wrap(t *testing.T, name, script string) {
+	t.Helper()
+	path, err := exec.LookPath(name)
+	check(t, err)
+	executable.Replace(t, name, "real="+path+"\n"+script)
+}
+
+// TestCounting: other sessions change the tables between the end of the copy and their count.
+func TestCounting(t *testing.T) {
+	s := newSource(t, "transaction_isolation = READ-COMMITTED")
+	s.Query(t, `CREATE DATABASE shop; USE shop; CREATE TABLE small (id INT PRIMARY KEY); CREATE TABLE back LIKE small;
+		CREATE TABLE a (id INT AUTO_INCREMENT PRIMARY KEY); CREATE TABLE b LIKE a; CREATE TABLE c LIKE a; CREATE TABLE p LIKE a;
+		ALTER TABLE p PARTITION BY HASH(id) PARTITIONS 1; INSERT INTO a SELECT seq FROM seq_1_to_3001; INSERT INTO b SELECT seq FROM seq_1_to_3002;
+		INSERT INTO c SELECT seq FROM seq_1_to_3003; INSERT INTO p SELECT seq FROM seq_1_to_3004; ANALYZE TABLE a, b, c, p;`)
+	const inserts = "INSERT INTO a VALUES (); INSERT INTO b VALUES (); INSERT INTO c VALUES (); INSERT INTO p VALUES ();"
+	for _, test := range []struct {
+		name, statements string
+		counted          int64 // of seven; the marker and the two empty tables are counted first
+	}{
+		{"new rows", inserts, 7},
+		{"DDL aborts the snapshot", "TRUNCATE small;" + inserts, 3},
+		{"swapped tables", "RENAME TABLE a TO swap, b TO a, swap TO b;", 5},
+		{"an exchanged partition", "ALTER TABLE p EXCHANGE PARTITION p0 WITH TABLE c;", 5},
+		{"a truncated partition", "ALTER TABLE p TRUNCATE PARTITION p0;", 6},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			stop := make(chan struct{})
-			var load sync.WaitGroup
-			for _, statements := range []string{strings.Repeat(inserts+"DO SLEEP(0.005);", 20), "USE shop;" + strings.Repeat(test.statements+"DO SLEEP(0.02);", 5)} {
-				load.Go(func() {
-					for {
-						select {
-						case <-stop:
-							return
-						default:
-							_, _ = s.Try(statements) // Galera aborts what is in the way of DDL
-						}
-					}
-				})
-			}
-			func() {
-				defer load.Wait()
-				defer close(stop)
-				s.backUp(t)
-			}()
-			restored, proof := s.prove(t)
-			check(t, restored.Stop())
-			t.Logf("counted %d of %d tables", proof.Counted, proof.Tables)
-			if test.name == "only rows" && proof.Counted != all {
-				t.Errorf("counted %d tables, want %d", proof.Counted, all)
+			// The session has sent three counts when another one runs the statements.
+			t.Setenv("STATEMENTS", test.statements)
+			wrap(t, "mariadb", `case "$*" in *--unbuffered*) ;; *) exec $real "$@" ;; esac
+				out=`+t.TempDir()+`/out n=0
+				while IFS= read -r line; do
+					case $line in "SELECT 'count'"*) n=$((n + 1)) ;; esac
+					if [ $n = 4 ]; then
+						n=5
+						until [ "$(grep -c ^open $out)" = 3 ]; do sleep 0.01; done
+						# Galera refuses DDL until the copy has ended.
+						until $real `+s.Option()+` --execute="$STATEMENTS" shop </dev/null >&2; do sleep 0.05; done
+					fi
+					printf '%s\n' "$line"
+				done | $real "$@" | tee $out`)
+			s.backUp(t)
+			if _, proof := s.prove(t); proof.Counted != test.counted {
+				t.Errorf("counted %d tables, want %d", proof.Counted, test.counted)
 			}
 		})
 	}
+	t.Run("tables come and go during the copy", func(t *testing.T) {
+		failed := filepath.Join(t.TempDir(), "failed")
+		wrap(t, "mariadb-backup", `case "$*" in *--prepare*) exec $real "$@" ;; esac
+			mkdir `+failed+` 2>/dev/null && { echo "[ERROR] InnoDB: Attempted to open a previously opened tablespace." >&2; exit 1; }
+			mariadb `+s.Option()+` --execute="DROP TABLE back; RENAME TABLE a TO renamed; CREATE TABLE new LIKE b" shop &&
+				$real "$@" && mariadb `+s.Option()+` --execute="CREATE TABLE back LIKE b" shop`)
+		s.backUp(t)
+		if _, proof := s.prove(t); proof.Counted < 5 || proof.Tables != 7 {
+			t.Errorf("counted %d of %d tables, want at least 5 of 7", proof.Counted, proof.Tables)
+		}
+	})
 }

@@ -107,12 +107,11 @@ func TestReplay(t *testing.T) {
 	})
 
 	t.Run("accounts", func(t *testing.T) {
-		s.Query(t, "CREATE ROLE old; INSTALL SONAME 'simple_password_check'; SET GLOBAL simple_password_check_minimal_length = 0, simple_password_check_digits = 0,"+
-			" simple_password_check_letters_same_case = 0, simple_password_check_other_characters = 0, simple_password_check_minimal_length = 0;")
+		s.Query(t, "CREATE ROLE old; INSTALL SONAME 'simple_password_check'; SET GLOBAL simple_password_check_other_characters = 0;")
 		s.backUp(t)
-		s.Query(t, "CREATE USER app IDENTIFIED BY 'a'; GRANT old TO app; GRANT PROXY ON app TO admin@localhost; FLUSH PRIVILEGES;")
+		s.Query(t, "CREATE USER app IDENTIFIED BY 'Password1'; GRANT old TO app; GRANT PROXY ON app TO admin@localhost; FLUSH PRIVILEGES;")
 		query(t, admin, `CREATE ROLE new; GRANT new TO app; SET DEFAULT ROLE new FOR app; GRANT SELECT ON shop.t TO new; GRANT INSERT ON other.* TO CURRENT_USER;
-			SET PASSWORD FOR app = PASSWORD('b'); DROP USER root@localhost; FLUSH PRIVILEGES; RENAME USER app TO application;`)
+			SET PASSWORD FOR app = PASSWORD('Password2'); DROP USER root@localhost; FLUSH PRIVILEGES; RENAME USER app TO application;`)
 		s.client = admin
 		restored := s.replay(t)
 		s.compare(t, restored, "SELECT Host, User, JSON_REMOVE(Priv, '$.password_last_changed') FROM mysql.global_priv ORDER BY 1, 2;",

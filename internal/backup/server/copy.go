@@ -57,7 +57,12 @@ func (c Client) CopyData(ctx context.Context, dir string, l Layout, b *catalog.B
 	}
 	counter := c.newRowCounter(ctx, counted)
 	defer counter.close()
-	args := c.CommandOf("mariadb-backup", "--backup", "--galera-info", "--target-dir="+dir)
+	options, stopProxy, err := c.shieldFromLimits(ctx)
+	if err != nil {
+		return err
+	}
+	defer stopProxy()
+	args := c.CommandOf("mariadb-backup", append(options, "--backup", "--galera-info", "--target-dir="+dir)...)
 	if base.ID != "" {
 		args = append(args, "--incremental-lsn="+base.LSN)
 	}
@@ -67,7 +72,7 @@ func (c Client) CopyData(ctx context.Context, dir string, l Layout, b *catalog.B
 		cancel(fmt.Errorf("the server could not commit for %s; WORK_DIRECTORY may be too slow", blockLimit))
 	})
 	limit.Stop()
-	_, err = c.Run(runContext, program.Program{Command: args, OnLine: func(line string) {
+	err = c.runCopy(runContext, dir, program.Program{Command: args, OnLine: func(line string) {
 		switch {
 		case strings.HasSuffix(line, "Acquired locks for BACKUP STAGE BLOCK_DDL"):
 			limit.Reset(blockLimit)
@@ -94,6 +99,21 @@ func (c Client) CopyData(ctx context.Context, dir string, l Layout, b *catalog.B
 	}
 	m.Tables, m.Rows = intersection(before, counts.tables), counts.rows
 	return disk.WriteJSON(filepath.Join(dir, ManifestFile), m, 0o600)
+}
+
+// runCopy runs mariadb-backup. At its start it lists the files of all tables, and fails if it meets one twice
+// because the table is being renamed. It has copied nothing then, so it is started again.
+func (c Client) runCopy(ctx context.Context, dir string, p program.Program) error {
+	const attempts = 10
+	for attempt := 1; ; attempt++ {
+		_, err := c.Run(ctx, p)
+		if err == nil || attempt == attempts || !strings.Contains(err.Error(), "Attempted to open a previously opened tablespace") {
+			return err
+		}
+		if err := os.RemoveAll(dir); err != nil {
+			return err
+		}
+	}
 }
 
 // Conditions for tables in information_schema.
