@@ -7,6 +7,12 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"holdfast/internal/backup/catalog"
+	"holdfast/internal/backup/mariadbtest"
+	"holdfast/internal/backup/scratch"
+	"holdfast/internal/backup/store"
+	"holdfast/internal/program"
 )
 
 // testDatabase: an application has created the dropped database again, with other options.
@@ -14,10 +20,46 @@ func (s servers) testDatabase(t *testing.T) {
 	s.live.Query(t, "CREATE DATABASE shop CHARACTER SET ascii")
 	out := s.restore(t, "", "database", "shop")
 	s.checkShop(t)
-	checkContains(t, out, "verified 13 of 13 tables", "shop.daily is enabled on this node (db2) only", "shop.elsewhere runs on no node")
+	checkContains(t, out, "verified 13 of 13 tables", "shop.daily is enabled on db2 only", "shop.elsewhere runs on no node")
 	if strings.Count(out, "WARNING") != 1 {
 		t.Errorf("want one warning:\n%s", out)
 	}
+}
+
+// testScratchServer: the source is a real scratch server, with a copy from a store.
+func (s servers) testScratchServer(t *testing.T) {
+	ctx, source, directory := t.Context(), clientOf(s.backup), mariadbtest.Directory(t)
+	repository, b := store.Store{Environment: mariadbtest.NewRepository(t), Printf: t.Logf}, catalog.Backup{ID: "test"}
+	must := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	layout, err := source.ReadLayout(ctx)
+	must(err)
+	must(source.CopyData(ctx, directory+"/copy", layout, &b, catalog.Backup{}))
+	b.Snapshot, err = repository.Save(ctx, directory+"/copy", "db2", b.Tags())
+	must(err)
+	_, err = scratch.RestoreChain(ctx, repository, []catalog.Backup{b}, directory+"/restored")
+	must(err)
+	restored, err := scratch.Start(ctx, program.Runner{}, directory+"/restored")
+	must(err)
+	defer func() { must(restored.Stop()) }()
+	r, err := ParseDatabases([]string{"shop"}, "")
+	must(err)
+	must(Writer{Server: clientOf(s.live), Node: "db2", Printf: t.Logf}.Transfer(ctx, restored.Client, r))
+	s.checkShop(t)
+}
+
+// TestNamesInLowerCase: with lower_case_table_names, operators and programs write names in any case.
+func TestNamesInLowerCase(t *testing.T) {
+	only := mariadbtest.Start(t, "lower_case_table_names = 1")
+	s := servers{only, only}
+	only.Query(t, "CREATE DATABASE Shop; CREATE TABLE Shop.Orders (i INT); CREATE PROCEDURE Shop.fill() INSERT INTO SHOP.ORDERS VALUES (1)")
+	s.refuse(t, "ORDERS", []string{"table", "Shop.Orders"}, "exists")
+	s.restore(t, "Copy", "database", "Shop")
+	s.check(t, "CALL copy.fill(); SELECT COUNT(*) FROM copy.orders; SELECT COUNT(*) FROM shop.orders", "1\n0")
 }
 
 func (s servers) testSessionDefaults(t *testing.T) {

@@ -217,6 +217,7 @@ func (p *plan) rewrite() {
 			s.moveTrigger(o.temporary.Table)
 		case eventKind:
 			p.rewriteEvent(o, s, isMoved)
+		default: // a routine
 		}
 		if isMoved {
 			if !m.apply(s, o) {
@@ -245,7 +246,7 @@ func (p *plan) rewriteTable(o *object, s tokens) bool {
 		s.useInnoDB()
 		p.notef("note: %s is restored as InnoDB, because the cluster refuses the engine %s", o.target, o.engine)
 	case !p.replicates(o.engine):
-		p.notef("WARNING: %s is filled on this node (%s) only, because Galera does not replicate the rows of %s tables; to fill all nodes, copy its rows into an InnoDB table",
+		p.notef("WARNING: %s is filled on %s only, because Galera does not replicate the rows of %s tables; to fill all nodes, copy its rows into an InnoDB table",
 			o.target, p.node, o.engine)
 	}
 	if o.engine == "MEMORY" {
@@ -279,7 +280,7 @@ func (p *plan) rewriteEvent(o *object, s tokens, isMoved bool) {
 		s.disableEvent()
 		p.notef("note: the event %s is disabled, because it is a copy; %s", o.target, enable)
 	case o.status == "ENABLED":
-		p.notef("note: the event %s is enabled on this node (%s) only, and runs if event_scheduler is ON here", o.target, p.node)
+		p.notef("note: the event %s is enabled on %s only, and runs if event_scheduler is ON here", o.target, p.node)
 	case o.status == "SLAVESIDE_DISABLED":
 		p.notef("WARNING: the event %s runs on no node, because the backup does not show whether another node had enabled it; %s", o.target, enable)
 	}

@@ -80,16 +80,16 @@ func (c column) notation() (before, after string, isHex bool) {
 
 // digest sums up rows in any order. It does not depend on how a server stores them, as CHECKSUM
 // TABLE does.
-type digest struct{ rows, written, computed uint64 }
-
-// seed is the same for all digests.
-var seed = maphash.MakeSeed()
+type digest struct {
+	seed                    maphash.Seed
+	rows, written, computed uint64
+}
 
 // add adds a row of selectRows. written is the number of written columns.
 func (d *digest) add(fields [][]byte, written int) {
 	sum := func(fields [][]byte) uint64 {
 		var h maphash.Hash
-		h.SetSeed(seed)
+		h.SetSeed(d.seed)
 		for _, field := range fields {
 			maphash.WriteComparable(&h, len(field))
 			_, _ = h.Write(field) // never fails
@@ -117,7 +117,7 @@ func newInserter(o *object, r rules) (*inserter, string) {
 	// A write-set also has the keys of its rows, and the computed columns.
 	w := &inserter{maxBytes: min(batchBytes, r.packet/4, r.writeSetBytes/8), maxRows: max(1, min(batchRows, r.writeSetBytes/1024)), packet: r.packet}
 	if r.writeSetRows > 0 {
-		w.maxRows = min(w.maxRows, max(1, r.writeSetRows/2)) // a row may be written twice, see below
+		w.maxRows = min(w.maxRows, max(1, r.writeSetRows/2)) // it may count twice, with the table of the session
 	}
 	w.columns, _ = o.copiedColumns()
 	var names []string
@@ -209,7 +209,8 @@ func (w *inserter) flush() error {
 // digests of both tables.
 func (w Writer) copyRows(ctx context.Context, source server.Client, o *object, r rules, progress *progress) (want, got digest, err error) {
 	inserts, prepare := newInserter(o, r)
-	written := len(inserts.columns)
+	written, seed := len(inserts.columns), maphash.MakeSeed()
+	want.seed, got.seed = seed, seed
 	load := program.Program{Command: command(w.Server), Stdout: &rowSplitter{onRow: func(fields [][]byte) error {
 		got.add(fields, written)
 		progress.verified()

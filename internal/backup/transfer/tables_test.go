@@ -94,13 +94,13 @@ func (s servers) testEngines(t *testing.T) {
 		CREATE TABLE merged (i INT PRIMARY KEY) ENGINE=MERGE UNION=(m) INSERT_METHOD=LAST;
 		INSERT INTO m SELECT seq FROM seq_1_to_1000; INSERT INTO a SELECT * FROM m`)
 	checkContains(t, s.restore(t, "", "database", "engines"), "engines.m has only the rows of the node that made the backup",
-		"engines.m is filled on this node (db2) only", "engines.a is filled on this node", "MEMORY", "only the definition of engines.merged")
+		"engines.m is filled on db2 only", "engines.a is filled on db2", "MEMORY", "only the definition of engines.merged")
 	s.checkSame(t, "USE engines; SHOW CREATE TABLE m; SHOW CREATE TABLE a; SELECT COUNT(*) FROM merged; SELECT COUNT(*) FROM a")
 
 	s.setGlobal(t, "wsrep_mode='STRICT_REPLICATION'")
 	out := s.restore(t, "strict", "database", "engines")
 	checkContains(t, out, "strict.m is restored as InnoDB", "strict.a has only the rows of the node that made the backup", "engines.merged is left out")
-	if strings.Contains(out, "is filled on this node") {
+	if strings.Contains(out, "is filled on db2") {
 		t.Error(out)
 	}
 	s.check(t, "SELECT COUNT(*) FROM strict.m JOIN strict.a USING (i); SELECT DISTINCT ENGINE FROM information_schema.TABLES WHERE TABLE_SCHEMA = 'strict'", "1000\nInnoDB")
