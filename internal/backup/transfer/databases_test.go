@@ -39,9 +39,11 @@ func (s servers) testScratchServer(t *testing.T) {
 	layout, err := source.ReadLayout(ctx)
 	must(err)
 	must(source.CopyData(ctx, directory+"/copy", layout, &b, catalog.Backup{}))
-	b.Snapshot, err = repository.Save(ctx, directory+"/copy", "db2", b.Tags())
+	_, err = repository.Save(ctx, directory+"/copy", "db2", b.Tags())
 	must(err)
-	_, err = scratch.RestoreChain(ctx, repository, []catalog.Backup{b}, directory+"/restored")
+	c, err := repository.Read(ctx)
+	must(err)
+	_, err = scratch.RestoreChain(ctx, repository, c.Backups, directory+"/restored")
 	must(err)
 	restored, err := scratch.Start(ctx, program.Runner{}, directory+"/restored")
 	must(err)
@@ -64,7 +66,7 @@ func TestNamesInLowerCase(t *testing.T) {
 
 func (s servers) testSessionDefaults(t *testing.T) {
 	reset := s.setGlobal(t, "autocommit=0", "sql_mode='ORACLE,TRADITIONAL,NO_BACKSLASH_ESCAPES,EMPTY_STRING_IS_NULL,PAD_CHAR_TO_FULL_LENGTH'",
-		"sql_select_limit=1", "sql_safe_updates=1", "max_join_size=1", "explicit_defaults_for_timestamp=0", "sql_quote_show_create=0", "tx_read_only=1",
+		"system_versioning_asof='2020-01-01'", "sql_select_limit=1", "sql_safe_updates=1", "max_join_size=1", "explicit_defaults_for_timestamp=0", "sql_quote_show_create=0", "tx_read_only=1",
 		"completion_type='RELEASE'", "max_statement_time=1", "sql_auto_is_null=1", "default_tmp_storage_engine='MEMORY'", "default_storage_engine='MyISAM'")
 	s.restore(t, "", "database", "shop")
 	if rows, err := query(t.Context(), clientOf(s.live), "SELECT SLEEP(1.2);"); err != nil || rows[0][0] != "0" {

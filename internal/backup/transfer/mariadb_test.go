@@ -119,7 +119,7 @@ func (s servers) setGlobal(t *testing.T, settings ...string) (reset func()) {
 	for _, setting := range settings {
 		name, _, _ := strings.Cut(setting, "=")
 		value := s.live.Query(t, "SELECT @@GLOBAL."+name)
-		if value == "" || value != "NULL" && strings.Trim(value, "0123456789.") != "" {
+		if value == "" || value != "NULL" && value != "DEFAULT" && strings.Trim(value, "0123456789.") != "" {
 			value = server.QuoteText(value)
 		}
 		old = append(old, name+"="+value)

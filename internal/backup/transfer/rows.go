@@ -60,8 +60,6 @@ func (o *object) selectRows(name server.TableName) string {
 	history := ""
 	if o.hasHistoryByTime() {
 		history = " FOR SYSTEM_TIME ALL"
-	} else if o.isVersioned { // whatever system_versioning_asof is
-		history = " FOR SYSTEM_TIME AS OF TIMESTAMP NOW(6)"
 	}
 	return "SELECT " + fields.String() + "1 FROM " + name.Quoted() + history + ";\n"
 }

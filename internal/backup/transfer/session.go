@@ -12,16 +12,12 @@ import (
 	"holdfast/internal/program"
 )
 
-// session begins each connection, so that the defaults of a server do not matter. The sql_mode
-// accepts each value that a table can have. Results are not converted, because a conversion can
-// lose bytes. A setting that Galera does not send with DDL, such as innodb_strict_mode, must keep
-// its default: otherwise a statement could succeed on this node only.
-const session = `SET NAMES utf8mb4; SET max_statement_time = 0, sql_mode = 'NO_AUTO_VALUE_ON_ZERO,ALLOW_INVALID_DATES,NO_ENGINE_SUBSTITUTION',
-	character_set_results = binary, autocommit = 1, completion_type = NO_CHAIN, time_zone = '+00:00', sql_quote_show_create = 1,
-	sql_select_limit = 18446744073709551615, sql_big_selects = 1, sql_safe_updates = 0, sql_notes = 1, max_error_count = 64,
-	explicit_defaults_for_timestamp = 1, foreign_key_checks = 0, check_constraint_checks = 0, unique_checks = 1,
-	wait_timeout = 86400, net_read_timeout = 86400, net_write_timeout = 86400, lock_wait_timeout = 600, wsrep_OSU_method = TOI;
-SET SESSION TRANSACTION ISOLATION LEVEL REPEATABLE READ, READ WRITE;
+// session begins each connection, after server.SessionSetup. It accepts each value that a table can
+// have. Results are not converted, because a conversion can lose bytes. A setting that Galera does
+// not send with DDL, such as innodb_strict_mode, must keep its default: otherwise a statement could
+// succeed on this node only.
+const session = `SET sql_mode = 'NO_AUTO_VALUE_ON_ZERO,ALLOW_INVALID_DATES,NO_ENGINE_SUBSTITUTION', character_set_results = binary,
+	explicit_defaults_for_timestamp = 1, foreign_key_checks = 0, check_constraint_checks = 0, sql_notes = 1, max_error_count = 64;
 `
 
 // stallLimit is how long a server may take for one step, such as DDL or one transaction. Both wait
@@ -31,7 +27,7 @@ const stallLimit = 30 * time.Minute
 // command returns the command line of a client. A new connection would lack the session.
 func command(c server.Client, args ...string) []string {
 	return c.Command(append([]string{
-		"--batch", "--skip-column-names", "--quick", "--comments", "--skip-reconnect", "--max-allowed-packet=1G", "--default-character-set=utf8mb4",
+		"--batch", "--skip-column-names", "--quick", "--comments", "--skip-reconnect", "--max-allowed-packet=1G",
 	}, args...)...)
 }
 
