@@ -22,13 +22,7 @@ import (
 // faults of an earlier run. With PUBLISH, the result is also published. chaos watch measures each
 // interruption about 15 ms too long, which can fail a short run.
 func testRandomFaults(t *testing.T) {
-	duration, seed := testDuration(t, time.Hour), uint64(rand.Uint32())
-	var err error
-	if text := os.Getenv("SEED"); text != "" {
-		if seed, err = strconv.ParseUint(text, 10, 64); err != nil {
-			t.Fatalf("SEED=%s is not a number of 0 or more", text)
-		}
-	}
+	duration, seed := testDuration(t, time.Hour), testSeed(t)
 	t.Logf("to repeat these faults: SEED=%d", seed)
 	faults := fault.Names(fault.Catalogue())
 	excluded := slices.DeleteFunc(slices.Clone(faults), func(name string) bool { return !campaign.OnlyClientsNotice(name) })
@@ -46,6 +40,20 @@ func testRandomFaults(t *testing.T) {
 		t.Fatal(err)
 	}
 	saveResult(t, "random-faults.txt", text.String())
+}
+
+// testSeed returns the number in the environment variable SEED, or else a random one.
+func testSeed(t *testing.T) uint64 {
+	t.Helper()
+	text := os.Getenv("SEED")
+	if text == "" {
+		return uint64(rand.Uint32())
+	}
+	seed, err := strconv.ParseUint(text, 10, 64)
+	if err != nil {
+		t.Fatalf("SEED=%s is not a number of 0 or more", text)
+	}
+	return seed
 }
 
 // testDuration returns the duration in the environment variable DURATION, or else usual.

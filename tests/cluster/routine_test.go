@@ -53,7 +53,7 @@ func routineCases() []routineCase {
 		stallRecordCases(),
 	)
 	if debian := os.Getenv("SUITE"); debian == "" || debian == image.DefaultSuite {
-		cases = slices.Concat(cases, upgradeCases(), releaseCases(), sharedStoreCases())
+		cases = slices.Concat(cases, upgradeCases(), releaseCases(), sharedStoreCases(), randomBackupCases())
 	}
 	return cases
 }
