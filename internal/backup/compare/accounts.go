@@ -17,7 +17,6 @@ SELECT 'table', Host, User, Db, Table_name, Table_priv, Column_priv FROM mysql.t
 SELECT 'column', Host, User, Db, Table_name, Column_name, Column_priv FROM mysql.columns_priv;
 SELECT 'routine', Host, User, Db, Routine_name, Routine_type, Proc_priv FROM mysql.procs_priv AS g WHERE NOT EXISTS
 	(SELECT 1 FROM mysql.proc AS p WHERE p.db = g.Db AND p.name = g.Routine_name AND p.definer = CONCAT(g.User, '@', g.Host));
-SELECT 'role', Host, User, Role, Admin_option FROM mysql.roles_mapping;
 `
 
 // packageAccounts are the users that the packages of MariaDB maintain on each node.
@@ -28,7 +27,7 @@ var saltedPlugins = []string{"parsec", "caching_sha2_password"}
 
 // readAccounts adds the users and roles to definitions.
 func readAccounts(ctx context.Context, c server.Client, definitions map[object]reading) error {
-	rows, err := query(ctx, c, accountsQuery)
+	rows, err := c.QueryLong(ctx, accountsQuery)
 	if err != nil {
 		return err
 	}
@@ -41,10 +40,7 @@ func readAccounts(ctx context.Context, c server.Client, definitions map[object]r
 		if row[0] == "global" {
 			row[3] = withoutLocalProperties(row[3])
 		}
-		account := object{kind: kindAccount, name: server.QuoteText(user)}
-		if host != "" { // a role has none
-			account.name += "@" + server.QuoteText(host)
-		}
+		account := newAccount(user, host)
 		digests[account] = append(digests[account], digest(strings.Join(row, "\x00")))
 	}
 	for account, list := range digests {
@@ -52,6 +48,44 @@ func readAccounts(ctx context.Context, c server.Client, definitions map[object]r
 		definitions[account] = reading{digest: digest(strings.Join(list, ""))}
 	}
 	return nil
+}
+
+// newAccount returns the object of a user, or of a role, which has no host.
+func newAccount(user, host string) object {
+	if host == "" {
+		return object{kind: kindAccount, name: server.QuoteText(user)}
+	}
+	return object{kind: kindAccount, name: server.QuoteText(user) + "@" + server.QuoteText(host)}
+}
+
+// roleGrant means that an account has a role.
+type roleGrant struct {
+	account object
+	role    string
+}
+
+// readRoleGrants returns all grants of roles, and whether each has the ADMIN OPTION.
+func readRoleGrants(ctx context.Context, c server.Client) (map[roleGrant]bool, error) {
+	rows, err := c.QueryLong(ctx, "SELECT User, Host, Role, Admin_option FROM mysql.roles_mapping;")
+	grants := map[roleGrant]bool{}
+	for _, row := range rows {
+		grants[roleGrant{newAccount(row[0], row[1]), row[2]}] = row[3] == "Y"
+	}
+	return grants, err
+}
+
+// accountsWithOtherRoles returns the accounts that have a role on only one of two servers. A role with
+// the ADMIN OPTION does not count, because CREATE ROLE grants that to its user.
+func accountsWithOtherRoles(a, b map[roleGrant]bool) map[object]bool {
+	accounts := map[object]bool{}
+	for _, pair := range [][2]map[roleGrant]bool{{a, b}, {b, a}} {
+		for grant, isAdmin := range pair[0] {
+			if _, isInBoth := pair[1][grant]; !isInBoth && !isAdmin {
+				accounts[grant.account] = true
+			}
+		}
+	}
+	return accounts
 }
 
 // withoutLocalProperties returns the JSON of an account without what differs between correct copies.

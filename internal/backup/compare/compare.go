@@ -16,6 +16,7 @@ import (
 // Summary has the digests of one server.
 type Summary struct {
 	definitions map[object]reading
+	roles       map[roleGrant]bool
 	rows        map[object]reading // of the chosen tables
 	tables      int                // the number of all tables
 }
@@ -54,17 +55,15 @@ type reading struct {
 // Read reads the schema, the accounts, and the rows of the smallest tables, up to limitBytes in total.
 // The sizes are the estimates of the server. An object that the server cannot open is no error.
 func Read(ctx context.Context, c server.Client, limitBytes int64) (Summary, error) {
-	definitions, tables, err := readDefinitions(ctx, c)
+	s, tables, err := readDefinitions(ctx, c)
 	if err != nil {
 		return Summary{}, err
 	}
-	rows, err := readRows(ctx, c, chooseTables(tables, limitBytes))
-	if err != nil {
+	if s.rows, err = readRows(ctx, c, chooseTables(tables, limitBytes)); err != nil {
 		return Summary{}, err
 	}
 	// Rows that the backup cannot return say nothing about the replay.
-	maps.DeleteFunc(rows, func(_ object, r reading) bool { return r.failure != "" })
-	s := Summary{definitions: definitions, rows: rows}
+	maps.DeleteFunc(s.rows, func(_ object, r reading) bool { return r.failure != "" })
 	for _, t := range tables {
 		if !t.isSequence {
 			s.tables++
@@ -77,21 +76,20 @@ func Read(ctx context.Context, c server.Client, limitBytes int64) (Summary, erro
 // if they are equal, and else a sentence with the first differences. The sentence has neither the
 // content of a row nor a password hash.
 func (want Summary) Check(ctx context.Context, c server.Client) (difference string, err error) {
-	definitions, _, err := readDefinitions(ctx, c)
+	got, _, err := readDefinitions(ctx, c)
 	if err != nil {
 		return "", err
 	}
 	var tables []object
 	for _, o := range sortedObjects(want.rows) {
-		if definitions[o] == want.definitions[o] { // else the definition is the difference
+		if got.definitions[o] == want.definitions[o] { // else the definition is the difference
 			tables = append(tables, o)
 		}
 	}
-	rows, err := readRows(ctx, c, tables)
-	if err != nil {
+	if got.rows, err = readRows(ctx, c, tables); err != nil {
 		return "", err
 	}
-	return sentence(want.differences(Summary{definitions: definitions, rows: rows})), nil
+	return sentence(want.differences(got)), nil
 }
 
 // String returns what is compared.
@@ -108,7 +106,7 @@ func (want Summary) String() string {
 // differences returns a clause for each object that is different after the replay.
 func (want Summary) differences(got Summary) []string {
 	var found []string
-	all := maps.Clone(got.definitions)
+	all, hasOtherRoles := maps.Clone(got.definitions), accountsWithOtherRoles(want.roles, got.roles)
 	maps.Copy(all, want.definitions)
 	for _, o := range sortedObjects(all) {
 		backup, isInBackup := want.definitions[o]
@@ -122,7 +120,7 @@ func (want Summary) differences(got Summary) []string {
 		case backup.failure != "": // a damaged table of one node is no fault of the replay
 		case replay.failure != "":
 			how = "cannot be opened after the replay (" + replay.failure + ")"
-		case replay.digest != backup.digest && o.kind == kindAccount:
+		case replay.digest != backup.digest && o.kind == kindAccount, hasOtherRoles[o]:
 			how = "has other privileges, options or another password after the replay than in the backup"
 		case replay.digest != backup.digest:
 			how = "has another definition after the replay than in the backup"

@@ -130,7 +130,9 @@ func definitionChanges() []change {
 		{"privilege for a column", user + "; GRANT SELECT (i) ON t TO u", "GRANT SELECT (j) ON t TO u", otherAccount},
 		{"privilege for a routine", user, "GRANT EXECUTE ON PROCEDURE p TO u", otherAccount},
 		{"granted role", user + "; CREATE ROLE r", "GRANT r TO u", otherAccount},
-		{"new role", user, "CREATE ROLE r WITH ADMIN u", "the account 'r' exists after the replay, but is not in the backup; " + otherAccount},
+		{"new role", user, "CREATE ROLE r", "the account 'r' exists after the replay, but is not in the backup"},
+		{"revoked role", user + "; CREATE ROLE r; GRANT r TO u", "REVOKE r FROM u", otherAccount},
+		{"admin of a role", user + "; CREATE ROLE r WITH ADMIN u", "CREATE OR REPLACE ROLE r; GRANT r TO u", ""},
 	}
 }
 

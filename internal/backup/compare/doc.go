@@ -21,8 +21,10 @@
 //   - Events that drop themselves after their last run: a server drops them when it starts.
 //   - The comment, SQL SECURITY and data access of routines: Galera does not replicate ALTER PROCEDURE
 //     and ALTER FUNCTION.
-//   - The privileges of a user for a routine of which the user is the definer: the server grants them with
-//     CREATE PROCEDURE, but writes no GRANT into the binary log.
+//   - The privileges of a user for a routine of which the user is the definer: CREATE PROCEDURE grants
+//     them only on the node that has received it.
+//   - Roles that an account has with the ADMIN OPTION: CREATE ROLE grants that to its user, who is only in
+//     the binary log of the node that has received the statement.
 //   - The privilege PROXY: GRANT PROXY fails on the other nodes.
 //   - The times at which objects were created, changed or run, the time of the last change of a
 //     password, the grantor of a privilege, and statistics.

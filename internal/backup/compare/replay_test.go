@@ -12,8 +12,13 @@ import (
 	"testing"
 	"time"
 
+	"holdfast/internal/backup/catalog"
 	"holdfast/internal/backup/mariadbtest"
+	"holdfast/internal/backup/scratch"
 	"holdfast/internal/backup/server"
+	"holdfast/internal/backup/store"
+	"holdfast/internal/program"
+	"holdfast/tests/executable"
 	"holdfast/tests/randomsql"
 )
 
@@ -26,9 +31,7 @@ func clientOf(s *mariadbtest.Server) server.Client {
 func mustRead(t *testing.T, s *mariadbtest.Server) Summary {
 	t.Helper()
 	want, err := Read(t.Context(), clientOf(s), math.MaxInt64)
-	if err != nil {
-		t.Fatal(err)
-	}
+	check(t, err)
 	return want
 }
 
@@ -36,22 +39,18 @@ func mustRead(t *testing.T, s *mariadbtest.Server) Summary {
 func mustCheck(t *testing.T, want Summary, s *mariadbtest.Server) string {
 	t.Helper()
 	difference, err := want.Check(t.Context(), clientOf(s))
-	if err != nil {
-		t.Fatal(err)
-	}
+	check(t, err)
 	return difference
 }
 
-// run runs a program, and returns its output.
-func run(t *testing.T, input string, command ...string) string {
+// run runs a program, and ends the test if it fails.
+func run(t *testing.T, input string, command ...string) {
 	t.Helper()
-	var out, log strings.Builder
 	cmd := exec.CommandContext(t.Context(), command[0], command[1:]...)
-	cmd.Stdin, cmd.Stdout, cmd.Stderr = strings.NewReader(input), &out, &log
-	if err := cmd.Run(); err != nil {
-		t.Fatalf("%s: %v\n%s", command[0], err, log.String())
+	cmd.Stdin = strings.NewReader(input)
+	if out, err := cmd.CombinedOutput(); err != nil {
+		t.Fatalf("%s: %v\n%s", command[0], err, out)
 	}
-	return out.String()
 }
 
 // startPeer adds a second node to the cluster of a new server, in the same network namespace.
@@ -62,9 +61,7 @@ func startPeer(t *testing.T, first *mariadbtest.Server) *mariadbtest.Server {
 	peer.Configure(t, "port = 3307", "wsrep_cluster_address = gcomm://127.0.0.1:4567", "wsrep_node_address = 127.0.0.1:4667",
 		"wsrep_provider_options = gcache.size=8M;base_port=4667", "wsrep_sst_method = rsync")
 	pid, err := os.ReadFile(first.Query(t, "SELECT @@pid_file"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	check(t, err)
 	process := exec.Command("nsenter", "--net", "--target", strings.TrimSpace(string(pid)),
 		"setpriv", "--reuid=mysql", "--regid=mysql", "--init-groups", "--pdeathsig=KILL", "mariadbd", peer.Option())
 	if err := process.Start(); err != nil {
@@ -85,23 +82,53 @@ func startPeer(t *testing.T, first *mariadbtest.Server) *mariadbtest.Server {
 	}
 }
 
-// replay returns a new server without Galera that has run all binary logs of a node.
-func replay(t *testing.T, node *mariadbtest.Server) *mariadbtest.Server {
+// check ends the test after an error.
+func check(t *testing.T, err error) {
 	t.Helper()
-	node.Query(t, "SET wsrep_sync_wait = 1; SELECT 1; FLUSH LOCAL BINARY LOGS")
-	logs, err := filepath.Glob(node.Directory + "/logs/holdfast.0*")
 	if err != nil {
 		t.Fatal(err)
 	}
-	statements := run(t, "", append([]string{"mariadb-binlog", "--no-defaults"}, logs...)...)
-	s := mariadbtest.Start(t, "wsrep_on = OFF", "skip_log_bin", "system_versioning_alter_history = KEEP")
-	run(t, statements, "mariadb", s.Option(), "--binary-mode", "--comments")
+}
+
+// backUp returns a full backup of a node. Its snapshot is a directory, for the replacement of restic.
+func backUp(t *testing.T, node *mariadbtest.Server) []catalog.Backup {
+	t.Helper()
+	node.Query(t, "SET wsrep_sync_wait = 1; SELECT 1")
+	state, err := clientOf(node).ReadState(t.Context())
+	check(t, err)
+	layout, err := server.NewLayout(state.Values)
+	check(t, err)
+	now, dir := time.Now(), t.TempDir()
+	b := catalog.Backup{ID: "test", Version: state.Source("db1").Version}
+	check(t, clientOf(node).CopyData(t.Context(), dir, layout, &b, catalog.Backup{}))
+	return catalog.Read([]catalog.Snapshot{{ID: dir, Time: now, Tags: b.Tags()}}, now).Backups
+}
+
+// restore starts a scratch server with a backup, which ends with the test.
+func restore(t *testing.T, chain []catalog.Backup) *scratch.Server {
+	t.Helper()
+	executable.Replace(t, "restic", `cp -a "$2/." "$4"`)
+	datadir := filepath.Join(mariadbtest.Directory(t), "restored")
+	_, err := scratch.RestoreChain(t.Context(), store.Store{}, chain, datadir)
+	check(t, err)
+	s, err := scratch.Start(t.Context(), program.Runner{}, datadir)
+	check(t, err)
+	t.Cleanup(func() { _ = s.Stop() }) // the end of the test has killed it
 	return s
+}
+
+// closedLogs returns the binary logs of a node, with all transactions of the cluster.
+func closedLogs(t *testing.T, node *mariadbtest.Server) []string {
+	t.Helper()
+	node.Query(t, "SET wsrep_sync_wait = 1; SELECT 1; FLUSH LOCAL BINARY LOGS")
+	logs, err := filepath.Glob(node.Directory + "/logs/holdfast.0*")
+	check(t, err)
+	return logs[:len(logs)-1]
 }
 
 // localChanges are statements after which correct copies differ, unless the comparison leaves
 // something out.
-const localChanges = `CREATE DATABASE local; USE local;
+const localChanges = `USE local;
 CREATE TABLE counter (id INT AUTO_INCREMENT PRIMARY KEY, age BIGINT AS (UNIX_TIMESTAMP(NOW(6)) * 1000000) VIRTUAL);
 INSERT INTO counter () VALUES (); BEGIN; INSERT INTO counter () VALUES (), (), (); ROLLBACK;
 CREATE SEQUENCE s INCREMENT BY 0 CACHE 100; DO NEXTVAL(s);
@@ -114,6 +141,7 @@ INSERT INTO child (id, parent) VALUES (1, 1), (2, 2); DELETE FROM parent WHERE i
 CREATE TABLE later (id INT PRIMARY KEY); INSERT INTO later VALUES (1); ALTER TABLE later ADD SYSTEM VERSIONING;
 CREATE TABLE rotating (id INT PRIMARY KEY, n INT) WITH SYSTEM VERSIONING PARTITION BY SYSTEM_TIME LIMIT 1 AUTO;
 INSERT INTO rotating VALUES (1, 1); UPDATE rotating SET n = 2; UPDATE rotating SET n = 3; UPDATE rotating SET n = 4;
+CREATE TABLE hashed (id INT PRIMARY KEY, b BLOB UNIQUE, t TEXT COMPRESSED) PAGE_COMPRESSED = 1; INSERT INTO hashed VALUES (1, 'a', 'b');
 CREATE VIEW broken AS SELECT * FROM parent JOIN myisam; RENAME TABLE myisam TO renamed;
 CREATE EVENT daily ON SCHEDULE EVERY 1 DAY DO DO 1;
 CREATE EVENT once ON SCHEDULE AT NOW() + INTERVAL 1 SECOND DO DO 1;
@@ -122,7 +150,7 @@ CREATE USER developer@localhost; GRANT CREATE ROUTINE ON local.* TO developer@lo
 `
 
 // adminChanges are statements whose result depends on the user who runs them.
-const adminChanges = `USE local; CREATE ROLE staff WITH ADMIN admin@localhost; CREATE USER clerk; GRANT SELECT (id) ON parent TO clerk;
+const adminChanges = `USE local; CREATE ROLE staff; CREATE USER clerk; GRANT staff TO clerk, admin@localhost; GRANT SELECT (id) ON parent TO clerk;
 CREATE VIEW mine AS SELECT 'größe' AS a; ALTER VIEW mine AS SELECT 'Größe' AS a;
 CREATE TRIGGER mine BEFORE INSERT ON parent FOR EACH ROW DO 1;
 CREATE PROCEDURE mine() DO 1; GRANT EXECUTE ON PROCEDURE mine TO clerk;
@@ -131,11 +159,14 @@ ALTER PROCEDURE mine COMMENT 'changed' SQL SECURITY INVOKER READS SQL DATA; GRAN
 SET PASSWORD = PASSWORD('own');
 `
 
-// TestCorrectCopiesAreEqual runs statements on the two nodes of a cluster. Both nodes, and the replays of
-// the logs of both, must be equal.
+// TestCorrectCopiesAreEqual runs statements on the two nodes of a cluster. The backups of both nodes, and the
+// replays of the logs of both, must be equal. SEED chooses other statements.
 func TestCorrectCopiesAreEqual(t *testing.T) {
 	first := mariadbtest.Start(t)
 	nodes := []*mariadbtest.Server{first, startPeer(t, first)}
+	first.Query(t, "CREATE DATABASE local") // a backup needs a GTID
+	base := backUp(t, first)
+	oldLogs := []int{len(closedLogs(t, nodes[0])), len(closedLogs(t, nodes[1]))}
 	first.Query(t, localChanges)
 	run(t, adminChanges, "mariadb", first.Option(), "--user=admin")
 	run(t, "CREATE PROCEDURE local.own() DO 1", "mariadb", first.Option(), "--user=developer")
@@ -146,23 +177,39 @@ func TestCorrectCopiesAreEqual(t *testing.T) {
 	for i := range 20 {
 		run(t, g.Script(30), "mariadb", nodes[i%2].Option(), "--comments", "--force")
 	}
-	first.Query(t, "SET wsrep_sync_wait = 1; SELECT 1")
-	want := mustRead(t, first)
-	t.Log(want)
-	for o, r := range want.definitions {
-		if r.failure != "" {
-			t.Errorf("%s: %s", o, r.failure)
-		}
-	}
-	if notReplicated := 2; len(want.rows) != want.tables-notReplicated {
-		t.Errorf("compared %s, want all but %d", want, notReplicated)
-	}
-	if difference := mustCheck(t, want, nodes[1]); difference != "" {
-		t.Errorf("the second node: %s", difference)
+
+	want, err := Read(t.Context(), restore(t, backUp(t, first)).Client, math.MaxInt64)
+	check(t, err)
+	if notReplicated := 2; len(want.rows) != want.tables-notReplicated || want.tables < 20 {
+		t.Errorf("compared %s, want all but %d of at least 20", want, notReplicated)
 	}
 	for i, node := range nodes {
-		if difference := mustCheck(t, want, replay(t, node)); difference != "" {
-			t.Errorf("the replay of the logs of node %d: %s", i+1, difference)
+		replayed := restore(t, base)
+		check(t, replayed.Replay(t.Context(), closedLogs(t, node)[oldLogs[i]:], nil))
+		if difference, err := want.Check(t.Context(), replayed.Client); difference != "" || err != nil {
+			t.Errorf("the replay of the logs of node %d: %s, %v", i+1, difference, err)
 		}
+		// Only the log of the first node names the user of CREATE ROLE.
+		admins, err := replayed.Query(t.Context(), "SELECT User FROM mysql.roles_mapping WHERE Role = 'staff' AND Admin_option = 'Y';")
+		if want := []string{"admin", "root"}[i]; err != nil || len(admins) != 1 || admins[0][0] != want {
+			t.Errorf("after the replay of the logs of node %d, the role has the admins %q (%v), want %s", i+1, admins, err, want)
+		}
+	}
+	if difference, err := want.Check(t.Context(), restore(t, backUp(t, nodes[1])).Client); difference != "" || err != nil {
+		t.Errorf("the backup of node 2: %s, %v", difference, err)
+	}
+}
+
+// TestDataDirectoryIsLeftOut compares a table in another directory with its replay, which is in the data directory.
+func TestDataDirectoryIsLeftOut(t *testing.T) {
+	node := mariadbtest.Start(t)
+	node.Query(t, "CREATE DATABASE d")
+	base, oldLogs := backUp(t, node), len(closedLogs(t, node))
+	node.Query(t, "USE d; CREATE TABLE t (i INT) DATA DIRECTORY = '"+node.Directory+"/outside';"+
+		" CREATE TABLE p (i INT) PARTITION BY HASH (i) (PARTITION a DATA DIRECTORY = '"+node.Directory+"/outside', PARTITION b)")
+	replayed := restore(t, base)
+	check(t, replayed.Replay(t.Context(), closedLogs(t, node)[oldLogs:], nil))
+	if difference, err := mustRead(t, node).Check(t.Context(), replayed.Client); difference != "" || err != nil {
+		t.Errorf("got %q, %v, want no difference", difference, err)
 	}
 }

@@ -28,11 +28,11 @@ type table struct {
 // quoted returns the name for statements.
 func (o object) quoted() string { return server.QuoteName(o.database) + "." + server.QuoteName(o.name) }
 
-// readDefinitions returns the definitions of all objects and accounts, and the list of tables.
-func readDefinitions(ctx context.Context, c server.Client) (map[object]reading, []table, error) {
+// readDefinitions returns a summary without rows, and the list of tables.
+func readDefinitions(ctx context.Context, c server.Client) (Summary, []table, error) {
 	tables, err := listTables(ctx, c)
 	if err != nil {
-		return nil, nil, fmt.Errorf("list the tables: %w", err)
+		return Summary{}, nil, fmt.Errorf("list the tables: %w", err)
 	}
 	objects := make([]object, len(tables))
 	statements := map[object]string{}
@@ -46,19 +46,23 @@ func readDefinitions(ctx context.Context, c server.Client) (map[object]reading, 
 		func(o object) string { return statements[o] + o.quoted() },
 		func(fields []string) reading { return reading{digest: digest(withoutLocalOptions(fields[1]))} })
 	if err != nil {
-		return nil, nil, fmt.Errorf("read the definitions of the tables: %w", err)
+		return Summary{}, nil, fmt.Errorf("read the definitions of the tables: %w", err)
 	}
-	rows, err := query(ctx, c, otherObjectsQuery())
+	rows, err := c.QueryLong(ctx, otherObjectsQuery())
 	if err != nil {
-		return nil, nil, fmt.Errorf("read the databases, views, triggers, routines and events: %w", err)
+		return Summary{}, nil, fmt.Errorf("read the databases, views, triggers, routines and events: %w", err)
 	}
 	for _, row := range rows {
 		definitions[object{kind: row[0], database: row[1], name: row[2]}] = reading{digest: row[3]}
 	}
 	if err := readAccounts(ctx, c, definitions); err != nil {
-		return nil, nil, fmt.Errorf("read the accounts: %w", err)
+		return Summary{}, nil, fmt.Errorf("read the accounts: %w", err)
 	}
-	return definitions, tables, nil
+	roles, err := readRoleGrants(ctx, c)
+	if err != nil {
+		return Summary{}, nil, fmt.Errorf("read the roles of the accounts: %w", err)
+	}
+	return Summary{definitions: definitions, roles: roles}, tables, nil
 }
 
 // isUserDatabase returns the condition that a column has the name of a database of the users. The
@@ -69,7 +73,7 @@ func isUserDatabase(column string) string {
 
 // listTables returns the tables and sequences of the users, also those that cannot be opened.
 func listTables(ctx context.Context, c server.Client) ([]table, error) {
-	rows, err := query(ctx, c, "SELECT TABLE_SCHEMA, TABLE_NAME, TABLE_TYPE, ENGINE, IFNULL(DATA_LENGTH, 0) FROM information_schema.TABLES"+
+	rows, err := c.QueryLong(ctx, "SELECT TABLE_SCHEMA, TABLE_NAME, TABLE_TYPE, ENGINE, IFNULL(DATA_LENGTH, 0) FROM information_schema.TABLES"+
 		" WHERE TABLE_TYPE <> 'VIEW' AND "+isUserDatabase("TABLE_SCHEMA")+";")
 	tables := make([]table, len(rows))
 	for i, row := range rows {

@@ -13,18 +13,6 @@ import (
 	"holdfast/internal/program"
 )
 
-// sessionOptions make the output independent of the defaults of the server. In UTC, each TIMESTAMP
-// has a text of its own.
-const sessionOptions = `SET NAMES utf8mb4;
-SET SESSION sql_mode = '', time_zone = '+00:00', sql_quote_show_create = 1, sql_select_limit = 18446744073709551615,
-	sql_big_selects = 1, max_statement_time = 0, group_concat_max_len = 16777216, system_versioning_asof = DEFAULT;
-`
-
-// query returns the rows of statements that must not fail.
-func query(ctx context.Context, c server.Client, statements string) ([][]string, error) {
-	return c.QueryLong(ctx, sessionOptions+statements)
-}
-
 // readEach runs a statement for each object, all in one client, and keeps only what parse makes of
 // the result. A statement returns one row with two fields, or fails. parse gets the fields
 // as the client prints them: a newline is \n.
@@ -35,7 +23,7 @@ func readEach(ctx context.Context, c server.Client, objects []object, statement 
 		Stdout:  out,
 	}
 	err := c.Pipe(ctx, client, func(w io.Writer) error {
-		_, err := io.WriteString(w, sessionOptions)
+		var err error
 		for i := 0; i < len(objects) && err == nil; i++ {
 			_, err = io.WriteString(w, statement(objects[i])+";\nSHOW WARNINGS;\nSELECT '';\n")
 		}
