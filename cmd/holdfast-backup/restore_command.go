@@ -82,11 +82,12 @@ func restoreCommand() *cobra.Command {
 	}
 	var o restore.Options
 	c.Flags().Func("before", "Restore the state before this `POINT`: a time, such as \"2026-12-31 14:00:00\", or a transaction that "+
-		"holdfast-backup find shows. A time is local time, and its fractions of a second are ignored. The time of a transaction comes "+
+		"holdfast-backup find shows on this node. The nodes can have different GTIDs for a transaction; for that of another node, "+
+		"write NODE:GTID. A time is local time, and its fractions of a second are ignored. The time of a transaction comes "+
 		"from the clock of the node on which it was written. For an exact result, use a transaction. Without this option, the newest "+
 		"state is restored.", func(text string) error {
 		p, err := restore.ParsePoint(text)
-		o.Time, o.Transaction = p.Time, p.Transaction
+		o.Time, o.Transaction, o.Node = p.Time, p.Transaction, p.Node
 		return err
 	})
 	c.Flags().StringVar(&o.Backup, "backup", "", "Begin with this `BACKUP`. Without this option, the newest proven backup of this cluster "+

@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
+	"math"
 	"slices"
 	"time"
 
@@ -78,45 +78,17 @@ func readRange(ctx context.Context, files []string, state server.LogState, unsui
 	if state.Logged.Seqno > l.To.Seqno {
 		l.To = state.Logged
 	}
-	if err := readEnd(ctx, files[first:], state.Domain, &l); err != nil {
+	var oldest, newest binlog.Transaction
+	var errs [2]error
+	newest, l.Last, errs[0] = binlog.ReadLast(ctx, files[first:], state.Domain, math.MaxUint64)
+	if l.Last.Seqno > 0 || isAfterPause || l.From.IsZero() {
+		oldest, l.First, errs[1] = binlog.ReadFirst(ctx, files[first:], state.Domain)
+	}
+	if err := errors.Join(errs[:]...); err != nil {
 		return l, 0, err
 	}
-	if l.To.IsZero() {
-		return l, 0, fmt.Errorf("the binary logs have no transaction with the GTID domain of the cluster (wsrep_gtid_domain_id=%d); if you have just enabled binary logs, run the command again after the next write to the cluster", state.Domain)
-	}
-	if !isAfterPause && !l.From.IsZero() {
-		return l, first, nil
-	}
-	var oldest binlog.Transaction
-	for i := first; i < len(files) && oldest.GTID.IsZero() && err == nil; i++ {
-		err = readTransactions(ctx, files[i], state.Domain, func(t binlog.Transaction) bool {
-			oldest = t
-			return false
-		})
-	}
-	if l.From = oldest.GTID.Before(); oldest.GTID.IsZero() { // the cluster may be far beyond the position in the header
-		l.From, l.Time = l.To, time.Time{}
-	}
-	return l, first, err
-}
-
-// readEnd completes To, Last and Time from the last transactions in the files.
-func readEnd(ctx context.Context, files []string, domain uint32, l *catalog.Logs) error {
-	var newest binlog.Transaction
-	// A server that has just started leaves empty files.
-	for i := len(files) - 1; i >= 0 && l.Last.Number == 0; i-- {
-		err := readTransactions(ctx, files[i], domain, func(t binlog.Transaction) bool {
-			if t.GTID.Seqno > newest.GTID.Seqno {
-				newest = t
-			}
-			if t.Seqno > 0 && t.GTID.Seqno > l.Last.Number {
-				l.Last = catalog.Position{Number: t.GTID.Seqno, Seqno: t.Seqno}
-			}
-			return true
-		})
-		if err != nil {
-			return err
-		}
+	if l.Last.Seqno == 0 { // the server has written the first one meanwhile
+		l.First = catalog.Position{}
 	}
 	if newest.GTID.Seqno > l.To.Seqno {
 		l.To = newest.GTID
@@ -124,25 +96,22 @@ func readEnd(ctx context.Context, files []string, domain uint32, l *catalog.Logs
 	if l.Time.IsZero() && !newest.Time.After(time.Now()) {
 		l.Time = newest.Time
 	}
-	return nil
+	switch {
+	case l.To.IsZero():
+		return l, 0, fmt.Errorf("the binary logs have no transaction with the GTID domain of the cluster (wsrep_gtid_domain_id=%d); if you have just enabled binary logs, run the command again after the next write to the cluster", state.Domain)
+	case !isAfterPause && !l.From.IsZero():
+	case newest.GTID.IsZero(): // the cluster may be far beyond the position in the header
+		l.From, l.Time, l.Applied = l.To, time.Time{}, catalog.Position{}
+	default:
+		l.From = oldest.GTID.Before()
+	}
+	return l, first, nil
 }
 
-// readTransactions calls found with each transaction of the cluster in a file, until found returns false.
-func readTransactions(ctx context.Context, path string, domain uint32, found func(binlog.Transaction) bool) error {
-	r, err := binlog.Open(path, domain)
-	if err != nil {
-		return err
-	}
-	defer r.Close()
-	for ctx.Err() == nil {
-		switch t, err := r.Next(); {
-		case errors.Is(err, io.EOF):
-			return nil
-		case err != nil:
-			return err
-		case !found(t):
-			return nil
-		}
-	}
-	return context.Cause(ctx)
+// LastPosition returns the last transaction with a seqno in the binary logs of this node, up to a GTID; zero if it cannot
+// be read.
+func LastPosition(ctx context.Context, l server.Layout, upTo catalog.GTID) catalog.Position {
+	files, _ := listLogs(l) // the next archive reports the error
+	_, last, _ := binlog.ReadLast(ctx, files, l.Domain, upTo.Seqno)
+	return last
 }

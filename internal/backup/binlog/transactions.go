@@ -2,8 +2,10 @@ package binlog
 
 import (
 	"bufio"
+	"context"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"io"
 	"os"
 	"time"
@@ -20,7 +22,8 @@ type Transaction struct {
 	Seqno int64
 	// IsDDL is true for a single statement that needs no commit.
 	IsDDL      bool
-	start, end int64 // offsets in the file
+	digest     uint32 // of the text of DDL
+	start, end int64  // offsets in the file
 }
 
 // String describes the transaction for a message.
@@ -29,6 +32,16 @@ func (t Transaction) String() string {
 		return t.GTID.String()
 	}
 	return t.GTID.String() + " of " + catalog.FormatTime(t.Time)
+}
+
+// Position returns the number and the seqno of the transaction.
+func (t Transaction) Position() catalog.Position {
+	return catalog.Position{Number: t.GTID.Seqno, Seqno: t.Seqno}
+}
+
+// IsSameDDL reports whether two transactions, of any logs, are the same DDL statement at the same time.
+func (t Transaction) IsSameDDL(other Transaction) bool {
+	return t.IsDDL && other.IsDDL && t.digest == other.digest && t.Time.Equal(other.Time)
 }
 
 // Reader reads the transactions of one GTID domain from a binary log.
@@ -89,6 +102,9 @@ func (r *Reader) Next() (Transaction, error) {
 			if t.end = r.events.offset; e.kind == xidEvent {
 				t.Seqno = e.xid
 			}
+			if t.IsDDL && e.kind == queryEvent {
+				t.digest = crc32.ChecksumIEEE([]byte(e.text))
+			}
 			isComplete = isComplete || e.kind == xidEvent || e.kind == queryEvent && (t.IsDDL || e.text == "COMMIT" || e.text == "ROLLBACK")
 		}
 		if first.kind == gtidEvent && t.GTID.Domain == r.domain && t.end > 0 && (isComplete || r.err == nil) {
@@ -96,6 +112,67 @@ func (r *Reader) Next() (Transaction, error) {
 		}
 	}
 	return Transaction{}, r.err
+}
+
+// Describe returns the statements of a transaction that the reader has returned; see DescribeTransaction.
+func (r *Reader) Describe(ctx context.Context, t Transaction) (string, error) {
+	_, text, err := DescribeTransaction(ctx, r.file.Name(), t.start)
+	return text, err
+}
+
+// ReadTransactions calls found with each transaction of a domain in a file, until found returns false.
+func ReadTransactions(ctx context.Context, path string, domain uint32, found func(Transaction) bool) error {
+	r, err := Open(path, domain)
+	if err != nil {
+		return err
+	}
+	defer r.Close()
+	for ctx.Err() == nil {
+		switch t, err := r.Next(); {
+		case errors.Is(err, io.EOF):
+			return nil
+		case err != nil:
+			return err
+		case !found(t):
+			return nil
+		}
+	}
+	return context.Cause(ctx)
+}
+
+// ReadFirst returns the first transaction in files, and the first one that has a seqno; zero if there is none.
+func ReadFirst(ctx context.Context, files []string, domain uint32) (first Transaction, withSeqno catalog.Position, err error) {
+	for i := 0; i < len(files) && withSeqno.Seqno == 0 && err == nil; i++ {
+		err = ReadTransactions(ctx, files[i], domain, func(t Transaction) bool {
+			if first.GTID.IsZero() {
+				first = t
+			}
+			if t.Seqno > 0 {
+				withSeqno = t.Position()
+			}
+			return t.Seqno == 0
+		})
+	}
+	return first, withSeqno, err
+}
+
+// ReadLast returns the last transaction in files up to a number, and the last one that has a seqno; zero if there is none.
+func ReadLast(ctx context.Context, files []string, domain uint32, upTo uint64) (last Transaction, withSeqno catalog.Position, err error) {
+	for i := len(files) - 1; i >= 0 && withSeqno.Seqno == 0 && err == nil; i-- {
+		err = ReadTransactions(ctx, files[i], domain, func(t Transaction) bool {
+			if t.GTID.Seqno > upTo {
+				return false
+			}
+			if t.GTID.Seqno > last.GTID.Seqno {
+				last = t
+			}
+			if t.Seqno > 0 && t.GTID.Seqno > withSeqno.Number {
+				withSeqno = t.Position()
+			}
+			return true
+		})
+	}
+	return last, withSeqno, err
 }
 
 // Writer writes a binary log with transactions from other ones.
@@ -107,7 +184,7 @@ type Writer struct {
 
 // NewWriter begins a binary log. The caller must call Flush.
 func NewWriter(output io.Writer) *Writer {
-	w := &Writer{output: bufio.NewWriterSize(output, 1<<16)}
+	w := &Writer{output: bufio.NewWriterSize(output, 1<<16), size: int64(len(magic))}
 	_, _ = w.output.WriteString(magic) // Flush returns the error
 	return w
 }
@@ -117,6 +194,7 @@ func (w *Writer) Copy(r *Reader, t Transaction) error {
 	if string(w.format) != string(r.format) {
 		w.format = r.format
 		_, _ = w.output.Write(r.format) // the next write returns the error
+		w.size += int64(len(r.format))
 	}
 	n, err := io.CopyN(w.output, io.NewSectionReader(r.file, t.start, t.end-t.start), t.end-t.start)
 	if w.size += n; err != nil {
@@ -125,7 +203,7 @@ func (w *Writer) Copy(r *Reader, t Transaction) error {
 	return nil
 }
 
-// Size returns the number of bytes in the transactions.
+// Size returns the length of the log.
 func (w *Writer) Size() int64 { return w.size }
 
 // Flush writes all buffered data.

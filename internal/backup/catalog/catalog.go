@@ -38,9 +38,10 @@ type Backup struct {
 	Time  time.Time // when the copy was complete; zero: unknown, see Read
 	Size  int64     // of the restored data, in bytes
 
-	Cluster string // uuid of the Galera cluster
-	Seqno   int64  // the last transaction in Galera's count
-	GTID    GTID   // the last transaction in the binary logs; zero without wsrep_gtid_mode
+	Cluster string   // uuid of the Galera cluster
+	Seqno   int64    // the last transaction in Galera's count
+	GTID    GTID     // the last transaction in the binary logs; zero without wsrep_gtid_mode
+	Last    Position // the last one of them that has a seqno; zero in a backup of an earlier release
 
 	// LSN is InnoDB's position, from which the next incremental copy continues. It means something
 	// only to the same server process: a state transfer replaces the data, and needs a restart.
@@ -90,6 +91,14 @@ func (p Proof) String() string {
 		return "cannot be used: " + p.Problem
 	}
 	return fmt.Sprintf("proven: counted %d of %d tables", p.Counted, p.Tables)
+}
+
+// Cursor returns the point in the binary logs at which the backup ends.
+func (b Backup) Cursor() Cursor {
+	if b.GTID.IsZero() {
+		return Cursor{}
+	}
+	return Cursor{GTID: b.GTID, Last: cmp.Or(b.Last, Position{Number: b.GTID.Seqno, Seqno: b.Seqno}), Seqno: b.Seqno}
 }
 
 // Snapshot returns the id of the copy in the repository.
@@ -217,12 +226,13 @@ func readBackup(s Snapshot, tags map[string]string) (Backup, error) {
 		LSN: tags["lsn"], Version: tags["version"], snapshots: []string{s.ID},
 		Unreplicated: tags["unreplicated"], KeyFiles: tags["keys"],
 	}
-	var errs [5]error
+	var errs [6]error
 	var begun int64
 	begun, errs[0] = strconv.ParseInt(tags["begun"], 10, 64)
 	b.Size, errs[1] = strconv.ParseInt(tags["size"], 10, 64)
 	b.Seqno, errs[2] = strconv.ParseInt(tags["seqno"], 10, 64)
 	b.ServerStarted, errs[3] = strconv.ParseInt(tags["started"], 10, 64)
+	b.Last, errs[5] = parsePosition(tags["last"])
 	if text := tags["gtid"]; text != "" {
 		b.GTID, errs[4] = ParseGTID(text)
 	}
@@ -239,7 +249,7 @@ func readBackup(s Snapshot, tags map[string]string) (Backup, error) {
 func (b Backup) Tags() []string {
 	number := func(n int64) string { return strconv.FormatInt(n, 10) }
 	return tags("holdfast", b.Kind(), "id", b.ID, "base", b.Base, "begun", number(b.Begun.Unix()), "size", number(b.Size),
-		"cluster", b.Cluster, "seqno", number(b.Seqno), "gtid", b.GTID.String(), "lsn", b.LSN,
+		"cluster", b.Cluster, "seqno", number(b.Seqno), "gtid", b.GTID.String(), "last", b.Last.String(), "lsn", b.LSN,
 		"started", number(b.ServerStarted), "version", b.Version, "unreplicated", b.Unreplicated, "keys", b.KeyFiles)
 }
 

@@ -66,7 +66,8 @@ func storeAt(t *testing.T, text string, now time.Time) Catalog {
 			if _, err := fmt.Sscanf(span, "%d-%d", &l.From.Seqno, &l.To.Seqno); err != nil {
 				t.Fatalf("%q: %v", word, err)
 			}
-			add(day(n), node, l.Tags())
+			// Only the numbers matter here. Package history tests the seqnos, with files.
+			add(day(n), node, slices.DeleteFunc(l.Tags(), func(tag string) bool { return strings.HasPrefix(tag, "last=") }))
 			continue
 		}
 		b := Backup{

@@ -31,12 +31,14 @@ func (c Catalog) Expired(p Policy, now time.Time) []string {
 		}
 	}
 	hasProven := slices.ContainsFunc(kept, Backup.IsProven)
-	covering := coveringLogs(c.usableLogs())
+	covering := coveringLogs(c.undoubtedLogs())
 	for _, l := range c.Logs {
 		if l.Archived.After(begin) {
 			continue
 		}
-		continuesBackup := slices.ContainsFunc(kept, func(b Backup) bool { return b.Cluster == l.Cluster && b.GTID.Seqno < l.To.Seqno })
+		continuesBackup := slices.ContainsFunc(kept, func(b Backup) bool {
+			return b.Cluster == l.Cluster && compareLogged(b.Cursor(), l.End()) < 0
+		})
 		if !slices.Contains(covering, l.Snapshot) || hasProven && !continuesBackup {
 			expired = append(expired, l.Snapshot)
 		}
@@ -122,4 +124,16 @@ func nextStart(logs []Logs, position GTID) (start GTID, ok bool) {
 		}
 	}
 	return start, ok
+}
+
+// furthest returns the logs of one node that lead furthest from a position, the newest if there are several;
+// false if none continue from it.
+func furthest(logs []Logs, position GTID) (Logs, bool) {
+	best := Logs{To: position}
+	for _, l := range logs {
+		if l.From.Seqno <= position.Seqno && l.To.Seqno > position.Seqno && l.To.Seqno >= best.To.Seqno {
+			best = l
+		}
+	}
+	return best, best.Snapshot != ""
 }

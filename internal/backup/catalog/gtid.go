@@ -62,6 +62,14 @@ func (g GTID) Next() GTID {
 	return g
 }
 
+// On returns the value of --before for a transaction in the logs of a node. own is the node on which the restore runs.
+func (g GTID) On(node, own string) string {
+	if node == own || own == "" {
+		return g.String()
+	}
+	return node + ":" + g.String()
+}
+
 // String returns the text that [ParseGTID] reads; "" for the zero GTID.
 func (g GTID) String() string {
 	if g == (GTID{}) {

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 )
 
@@ -19,41 +18,26 @@ type Logs struct {
 	From, To GTID
 	Snapshot string
 
-	// HasPositions is false for an archive of an earlier release, which has neither Last nor Applied.
+	// HasPositions is false for an archive of an earlier release, which has none of the following fields.
 	HasPositions bool
-	// Last is the last transaction in the logs that has a seqno; zero if there is none.
-	Last Position
-	// Applied is how far the server was: each transaction with a higher number has a higher seqno. It is
-	// zero if the server was not a member of the cluster.
+	// First and Last are the first and the last transaction in the logs that have a seqno; zero if there is none.
+	First, Last Position
+	// Applied is how far the server was at Time. Its number is higher than that of To if the last transactions are not in
+	// the logs. It is zero if the server was not a member of the cluster.
 	Applied Position
 }
 
-// Position ties the number of a GTID to Galera's seqno. Each node counts its GTIDs by itself, so after a
-// vote or a forced bootstrap two transactions can have the same number. Their seqnos differ.
-type Position struct {
-	Number uint64
-	Seqno  int64
-}
-
-// String returns the value of a tag.
-func (p Position) String() string { return fmt.Sprintf("%d:%d", p.Number, p.Seqno) }
-
-// parsePosition reads the value of a tag; "" is the zero Position.
-func parsePosition(text string) (p Position, err error) {
-	if text == "" {
-		return p, nil
-	}
-	number, seqno, _ := strings.Cut(text, ":")
-	var seqnoError error
-	p.Number, err = strconv.ParseUint(number, 10, 64)
-	p.Seqno, seqnoError = strconv.ParseInt(seqno, 10, 64)
-	return p, errors.Join(err, seqnoError)
+// End returns the cursor after the logs.
+func (l Logs) End() Cursor {
+	end := Cursor{GTID: l.To, Last: l.Last, Seqno: l.Applied.Seqno}
+	end.GTID.Seqno = max(l.To.Seqno, l.Applied.Number)
+	return end
 }
 
 // readLogs returns which binary logs a snapshot has, as its tags describe them.
 func readLogs(s Snapshot, tags map[string]string) (Logs, error) {
 	l := Logs{Node: s.Hostname, Archived: s.Time, Cluster: tags["cluster"], Snapshot: s.ID, HasPositions: tags["last"] != ""}
-	var errs [5]error
+	var errs [6]error
 	var until int64
 	if until, errs[0] = strconv.ParseInt(tags["until"], 10, 64); !s.Time.IsZero() {
 		l.Time = time.Unix(until, 0)
@@ -64,6 +48,7 @@ func readLogs(s Snapshot, tags map[string]string) (Logs, error) {
 	l.To, errs[2] = ParseGTID(tags["to"])
 	l.Last, errs[3] = parsePosition(tags["last"])
 	l.Applied, errs[4] = parsePosition(tags["applied"])
+	l.First, errs[5] = parsePosition(tags["first"])
 	if err := errors.Join(errs[:]...); err != nil {
 		return l, fmt.Errorf("the snapshot %s has wrong tags: %w", s.ID, err)
 	}
@@ -73,63 +58,63 @@ func readLogs(s Snapshot, tags map[string]string) (Logs, error) {
 // Tags returns the tags of new logs.
 func (l Logs) Tags() []string {
 	return tags("holdfast", kindLogs, "cluster", l.Cluster, "from", l.From.String(), "to", l.To.String(),
-		"until", strconv.FormatInt(l.Time.Unix(), 10), "last", l.Last.String(), "applied", l.Applied.String())
+		"until", strconv.FormatInt(l.Time.Unix(), 10), "first", l.First.String(), "last", l.Last.String(), "applied", l.Applied.String())
 }
 
-// continues reports whether no transaction is missing between a position and the logs. After a
-// change of wsrep_gtid_domain_id, this is unknown.
-func (l Logs) continues(position GTID) bool {
-	return l.From.Seqno <= position.Seqno && (l.To.Domain == position.Domain || position.IsZero())
+// overlaps reports whether the logs begin at or before the last transaction with a seqno before a cursor.
+func (l Logs) overlaps(c Cursor) bool { return l.First.Seqno > 0 && l.First.Seqno <= c.Last.Seqno }
+
+// continues reports whether no transaction is missing between a cursor and the logs. Without a common seqno, only the
+// numbers can show this, and they must not contradict the seqnos. After a change of wsrep_gtid_domain_id, it is unknown.
+func (l Logs) continues(c Cursor) bool {
+	fitsNumbers := l.From.Seqno <= c.GTID.Seqno && (!l.HasPositions || c.Last.Number <= l.From.Seqno)
+	return l.To.Domain == c.GTID.Domain && (l.overlaps(c) || fitsNumbers)
 }
 
-// furthest returns the logs that lead furthest from a position, the newest if there are several;
-// false if none continue from it.
-func furthest(logs []Logs, position GTID) (Logs, bool) {
-	best := Logs{To: position}
-	for _, l := range logs {
-		if l.continues(position) && l.To.Seqno > position.Seqno && l.To.Seqno >= best.To.Seqno {
-			best = l
-		}
+// Locate returns a cursor in the form with which it can be found in the logs.
+func (l Logs) Locate(c Cursor) Cursor {
+	if l.overlaps(c) {
+		return c
 	}
-	return best, best.Snapshot != ""
+	return Cursor{GTID: c.GTID}
 }
 
-// OtherLogs returns, for each node except one, the archive that leads furthest from a position. The
-// catalog must be that of one cluster.
-func (c Catalog) OtherLogs(node string, position GTID) []Logs {
+// OtherLogs returns, for each node except one, the archive that leads furthest from a cursor. The catalog must be that
+// of one cluster.
+func (c Catalog) OtherLogs(node string, from Cursor) []Logs {
 	var others []Logs
-	for _, l := range c.usableLogs() {
-		if l.Node == node || !l.continues(position) || l.To.Seqno <= position.Seqno {
+	for _, l := range c.Logs {
+		if l.Node == node || !l.continues(from) || compareLogged(l.End(), l.Locate(from)) <= 0 {
 			continue
 		}
 		switch i := slices.IndexFunc(others, func(other Logs) bool { return other.Node == l.Node }); {
 		case i < 0:
 			others = append(others, l)
-		case l.To.Seqno >= others[i].To.Seqno:
+		case compareApplied(l.End(), others[i].End()) >= 0:
 			others[i] = l
 		}
 	}
 	return others
 }
 
-// Reject returns the catalog without an archive whose transactions are not those of the cluster, as is
-// evident at the transaction with this number. The logs have left the history of the cluster at an unknown
-// point, so no part of them can be used. Neither can the earlier archives with that transaction.
-func (c Catalog) Reject(l Logs, number uint64, problem string) Catalog {
+// Reject returns the catalog without an archive whose transaction with this seqno is not that of the cluster, and
+// without the earlier archives of its node that have it. The logs have left the history of the cluster at an unknown
+// point, so no part of them can be used.
+func (c Catalog) Reject(l Logs, seqno int64, problem string) Catalog {
 	c.Logs = slices.DeleteFunc(slices.Clone(c.Logs), func(other Logs) bool {
-		hasNumber := other.From.Seqno < number && number <= other.To.Seqno
-		return other == l || hasNumber && other.Node == l.Node && !other.Archived.After(l.Archived)
+		return other == l || other.Node == l.Node && !other.Archived.After(l.Archived) && other.First == l.First && other.Last.Seqno >= seqno
 	})
 	return c.withDefect(l, problem)
 }
 
-// Cut returns the catalog in which an archive lacks the transactions after one GTID up to another one;
-// a zero upTo means all later ones.
-func (c Catalog) Cut(l Logs, after, upTo GTID, problem string) Catalog {
+// Cut returns the catalog in which an archive ends at one cursor, and goes on with the transactions after a GTID, of
+// which first is the first one with a seqno. With a zero GTID, it does not go on.
+func (c Catalog) Cut(l Logs, end Cursor, from GTID, first Position, problem string) Catalog {
 	before, rest := l, l
-	before.To, before.Time, rest.From = after, time.Time{}, upTo
+	before.To, before.Last, before.Applied, before.Time = end.GTID, end.Last, Position{}, time.Time{}
+	rest.From, rest.First = from, first
 	parts := []Logs{before, rest}
-	if upTo.IsZero() || upTo.Seqno >= l.To.Seqno {
+	if from.IsZero() || from.Seqno >= l.To.Seqno {
 		parts = parts[:1]
 	}
 	if i := slices.Index(c.Logs, l); i >= 0 {
@@ -154,7 +139,31 @@ func (l Logs) IsBeforeVote(f Fault) bool {
 	return f.Kind == Outvoted && f.Node == l.Node && l.Archived.Before(f.Time.Add(time.Second)) && f.Time.Sub(l.Archived) < voteDelay
 }
 
-// usableLogs returns the archives that no vote puts in doubt.
-func (c Catalog) usableLogs() []Logs {
+// undoubtedLogs returns the archives that no vote puts in doubt.
+func (c Catalog) undoubtedLogs() []Logs {
 	return slices.DeleteFunc(slices.Clone(c.Logs), func(l Logs) bool { return slices.ContainsFunc(c.Faults, l.IsBeforeVote) })
+}
+
+// rewindSlack is how far the clocks of two nodes may differ before their archives look like a cluster that went back.
+const rewindSlack = 10 * time.Second
+
+// isAbandoned reports whether the cluster had a seqno at a time, but was behind it at its newest archive. This follows
+// a forced bootstrap from a node that lacked transactions.
+func (c Catalog) isAbandoned(seqno int64, at time.Time) bool {
+	for _, newest := range slices.Backward(c.Logs) {
+		if newest.Applied.Seqno > 0 {
+			return newest.Applied.Seqno < seqno && newest.Time.Sub(at) > rewindSlack
+		}
+	}
+	return false
+}
+
+// Usable returns the catalog of a backup's cluster, without the archives that can have transactions which the cluster
+// has rejected or abandoned.
+func (c Catalog) Usable(b Backup) Catalog {
+	c = c.Of(b.Cluster)
+	c.Logs = slices.DeleteFunc(c.undoubtedLogs(), func(l Logs) bool {
+		return l.To.Domain != b.GTID.Domain && !b.GTID.IsZero() || c.isAbandoned(l.Last.Seqno, l.Time)
+	})
+	return c
 }

@@ -1,6 +1,7 @@
 package catalog
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -10,25 +11,16 @@ import (
 // Target is the state to which the binary logs are to lead. With neither To nor Before, it is the
 // newest state.
 type Target struct {
-	To       GTID      // the last transaction
+	To       Cursor
+	Node     string    // in whose logs To has its number, if it is only a number and the store has these logs
 	Before   time.Time // the first transaction of this time, or a later one, is not replayed
 	SkipGaps bool
 }
 
-// Segment is a part of a route: the transactions after From up to To, from the binary logs of one
-// node.
+// Segment is a part of a route: the transactions between two cursors in one archive.
 type Segment struct {
 	Logs     Logs
-	From, To GTID
-}
-
-// Gap is a time for which no node has archived binary logs.
-type Gap struct {
-	After GTID      // the last transaction before the gap
-	Since time.Time // the cluster had no later transaction than After at this time
-	Cause string
-	// IsRecorded is true if a node has raised an alarm for the cause.
-	IsRecorded bool
+	From, To Cursor
 }
 
 // Route is how the binary logs in the store lead from a backup to a target.
@@ -36,30 +28,9 @@ type Route struct {
 	Segments []Segment
 	Gaps     []Gap
 	Until    time.Time // the logs have the newest state of this time, apart from the gaps
-}
 
-// GapError means that a gap lies between a backup and the target.
-type GapError struct {
-	Gap
-	Backup Backup
-}
-
-// Fact describes the gap without advice.
-func (e GapError) Fact() string {
-	after := e.After.String()
-	if e.After.IsZero() {
-		after = "the backup " + e.Backup.ID
-	}
-	return fmt.Sprintf("the binary logs in the store have a gap after %s (%s)", after, e.Cause)
-}
-
-func (e GapError) Error() string {
-	safe := "--backup " + e.Backup.ID
-	if !e.After.IsZero() {
-		safe += " --before " + e.After.Next().String()
-	}
-	return fmt.Sprintf("%s; the last safe point is: %s; to go on without the missing transactions, add --skip-gaps. "+
-		"If another node has them, first run there: holdfast-backup logs", e.Fact(), safe)
+	end  Cursor
+	node string // in whose logs end has its number
 }
 
 // ErrNotArchived means that the binary logs in the store end before the target.
@@ -68,148 +39,145 @@ var ErrNotArchived = errors.New("the binary logs in the store end")
 // Route returns the binary logs that lead from a backup to a target. Usually, one node has them all. A
 // node that took a full copy (SST) since the backup has only the later ones.
 func (c Catalog) Route(b Backup, t Target) (Route, error) {
+	to := t.To.GTID
+	c = c.Usable(b)
+	own := c.logsWith(t)
 	switch {
-	case t.To.IsZero():
+	case to.IsZero():
 	case b.GTID.IsZero():
 		return Route{}, fmt.Errorf("the backup %s has no GTID, because it was made without binary logs; to restore exactly this backup, replace --before with: --backup %s", b.ID, b.ID)
-	case t.To.Domain != b.GTID.Domain:
-		return Route{}, fmt.Errorf("%s is not a transaction of the cluster, whose GTIDs begin with %d-", t.To, b.GTID.Domain)
-	case t.To.Seqno < b.GTID.Seqno:
-		return Route{}, fmt.Errorf("the last transaction in the backup %s is %s, which is later than %s; choose an older backup from: holdfast-backup list", b.ID, b.GTID, t.To)
+	case to.Domain != b.GTID.Domain:
+		return Route{}, fmt.Errorf("%s is not a transaction of the cluster, whose GTIDs begin with %d-", to, b.GTID.Domain)
+	case compareLogged(t.To, b.Cursor()) < 0 && (own.Snapshot == "" || own.Node == b.Node):
+		return Route{}, b.TooLateError(to)
 	}
-	r, end := c.Of(b.Cluster).follow(b)
-	r.Gaps = slices.DeleteFunc(r.Gaps, func(g Gap) bool {
-		return !t.To.IsZero() && t.To.Seqno <= g.After.Seqno || !t.Before.IsZero() && !t.Before.After(g.Since)
-	})
+	r, isReached := c.follow(b, t.To, own)
+	r.Gaps = slices.DeleteFunc(r.Gaps, func(g Gap) bool { return !t.Before.IsZero() && !t.Before.After(g.Since) })
 	switch {
 	case len(r.Gaps) > 0 && !t.SkipGaps:
-		return r, GapError{Gap: r.Gaps[0], Backup: b}
-	case len(r.Gaps) > 0 && r.Gaps[len(r.Gaps)-1].After == end: // the operator accepts that the logs end there
-	case t.To.Seqno > end.Seqno:
-		return r, fmt.Errorf("%w at %s, before %s; on the other nodes, run holdfast-backup logs, or choose an earlier point", ErrNotArchived, end, t.To)
+		return r, GapError{Gap: r.Gaps[0], Backup: b, own: t.Node}
+	case len(r.Gaps) > 0 && r.Gaps[len(r.Gaps)-1].After == r.end.GTID: // the operator accepts that the logs end there
+	case !to.IsZero() && !isReached:
+		return r, fmt.Errorf("%w at %s, before %s; on the other nodes, run holdfast-backup logs, or choose an earlier point", ErrNotArchived, r.end.GTID, to)
 	case t.Before.After(r.Until):
 		return r, fmt.Errorf("the store has the transactions until %s only; choose an earlier time, or restore everything until then: replace --before with: --backup %s", FormatTime(r.Until), b.ID)
-	}
-	if !t.To.IsZero() {
-		r.Segments = slices.DeleteFunc(r.Segments, func(s Segment) bool { return s.From.Seqno >= t.To.Seqno })
-		if last := len(r.Segments) - 1; last >= 0 && r.Segments[last].To.Seqno > t.To.Seqno {
-			r.Segments[last].To = t.To
-		}
 	}
 	return r, nil
 }
 
-// follow returns the route from a backup to the end of the binary logs, across all gaps, and that end.
-// The catalog must be that of the backup's cluster.
-func (c Catalog) follow(b Backup) (r Route, end GTID) {
-	r.Until, end = b.Time, b.GTID
-	c.Logs = c.usableLogs()
-	if end.IsZero() {
-		// The record of a fault that still lasts can be older than the backup.
-		if gap := c.findGap(end, b.Begun.Add(-FaultRenewal), Logs{}); gap.Cause != "" && c.NeedsLogs(Policy{}) {
-			gap.Since = b.Time
-			r.Gaps = []Gap{gap}
+// TooLateError returns the error for a state that is older than the backup.
+func (b Backup) TooLateError(to GTID) error {
+	return fmt.Errorf("the backup %s (%s on %s) has later transactions than %s; choose an older backup from: holdfast-backup list", b.ID, b.GTID, b.Node, to)
+}
+
+// logsWith returns the newest archive in which the number of a target has its meaning; zero if there is none.
+func (c Catalog) logsWith(t Target) Logs {
+	for _, l := range slices.Backward(c.Logs) {
+		if number := t.To.GTID.Seqno; !t.To.hasSeqno() && l.Node == t.Node && l.First.Seqno > 0 && l.First.Number <= number && number <= l.End().GTID.Seqno {
+			return l
 		}
-		return r, end
 	}
-	logs := slices.DeleteFunc(slices.Clone(c.Logs), func(l Logs) bool { return l.To.Domain != end.Domain || l.To.Seqno <= l.From.Seqno })
-	for {
-		for _, l := range c.Logs {
-			if l.continues(end) && l.To.Seqno == end.Seqno && l.Time.After(r.Until) {
-				r.Until = l.Time
-			}
+	return Logs{}
+}
+
+// follow returns the route from a backup to a cursor, across all gaps, and whether the logs reach that cursor. With the
+// zero cursor, it follows the logs to their end. The route ends in the archive last, unless that is zero.
+func (c Catalog) follow(b Backup, to Cursor, last Logs) (r Route, isReached bool) {
+	r = Route{Until: b.Time, end: b.Cursor(), node: b.Node}
+	if gap := c.findGapAtBackup(b); gap.Cause != "" || b.GTID.IsZero() {
+		if to.GTID != b.GTID || b.GTID.IsZero() {
+			r.addGap(gap)
 		}
-		start, hasMore := nextStart(logs, end)
-		start = GTID{Domain: end.Domain, Server: end.Server, Seqno: max(start.Seqno, end.Seqno)}
-		next, _ := furthest(logs, start)
-		if gap := c.findGap(end, r.Until, next); gap.Cause != "" {
-			r.Gaps = append(r.Gaps, gap)
+		return r, to.GTID == b.GTID
+	}
+	for logs := slices.Clone(c.Logs); ; {
+		if isLast := last.Snapshot == "" || len(r.Segments) > 0 && r.Segments[len(r.Segments)-1].Logs == last; isLast && r.endAt(to) {
+			return r, true
 		}
-		if !hasMore {
-			return r, end
+		next := r.chooseNext(logs)
+		if last.Snapshot != "" && (last.continues(r.end) || next.Snapshot == "") {
+			next = last
 		}
-		r.add(Segment{Logs: next, From: start, To: next.To})
-		end = next.To
+		r.addGap(c.findGap(r, next))
+		if next.Snapshot == "" {
+			return r, false
+		}
+		r.add(next, next == last)
+		logs = slices.DeleteFunc(logs, func(l Logs) bool { return l == next })
 	}
 }
 
-// add appends a segment. Where its logs overlap with those before, they replace them: the last
-// transactions of a node that has left the cluster may have been rejected.
-func (r *Route) add(s Segment) {
-	if last := len(r.Segments) - 1; last >= 0 && r.Segments[last].To.Seqno == s.From.Seqno {
-		s.From.Seqno = max(s.Logs.From.Seqno, r.Segments[last].From.Seqno)
-		r.Segments[last].To = s.From
+// chooseNext returns the archive that leads furthest from the end of the route, and else the first one after a gap; zero
+// if none has anything new.
+func (r *Route) chooseNext(logs []Logs) (next Logs) {
+	for _, l := range logs { // the oldest first
+		isNew := cmp.Or(compareApplied(l.End(), r.end), l.Time.Compare(r.Until)) > 0
+		switch continues := l.continues(r.end); {
+		case !isNew, l.Time.IsZero() && l.From == l.To:
+		case !continues && compareLogged(l.End(), r.end) <= 0 && l.Last.Seqno > 0: // nothing lies between them
+		case next.Snapshot == "", continues && !next.continues(r.end):
+			next = l
+		case continues && compareApplied(l.End(), next.End()) >= 0:
+			next = l
+		case !continues && !next.continues(r.end) && cmp.Or(compareStarts(next, l), compareApplied(l.End(), next.End())) >= 0:
+			next = l
+		}
 	}
-	r.Segments = append(r.Segments, s)
+	return next
 }
 
-// findGap returns the gap between a transaction, which was the last one at the time since, and the next logs, which are
-// zero if there are none. Without a gap, the cause is "".
-//
-// A gap need not lack a number: if no server has logged for some time, all go on with the number in their logs.
-func (c Catalog) findGap(after GTID, since time.Time, next Logs) Gap {
-	isEnd, lacksNumbers := next.Snapshot == "", next.From.Seqno > after.Seqno
-	f := c.newestFault(func(f Fault) bool {
-		isBetween := f.Time.After(since) && (isEnd || !f.Time.After(next.Archived))
-		switch f.Kind {
-		case UnsuitableLogs:
-			return isBetween && (isEnd || lacksNumbers || f.Node == next.Node && next.From.Seqno == after.Seqno)
-		case Outvoted:
-			return isBetween && lacksNumbers
-		case DefectiveLogs: // it has the time of its archive, which can reach beyond the gap
-			return isBetween && isEnd || lacksNumbers
-		default:
-			return false
-		}
-	})
-	gap := Gap{After: after, Since: since, IsRecorded: f.Kind == UnsuitableLogs}
-	if f.Kind != "" {
-		gap.Cause = "on " + f.Node + ", " + f.Problem
-	} else if lacksNumbers {
-		gap.Cause = fmt.Sprintf("those of %s begin only after %s, as after a state transfer, or if the server has deleted logs that were not archived", next.Node, next.From)
+// compareStarts orders archives by their first transactions.
+func compareStarts(a, b Logs) int {
+	if a.First.Seqno > 0 && b.First.Seqno > 0 {
+		return cmp.Compare(a.First.Seqno, b.First.Seqno)
 	}
-	return gap
+	return cmp.Compare(a.From.Seqno, b.From.Seqno)
+}
+
+// add continues the route with an archive. Where it overlaps the archive before, it replaces that one: the last
+// transactions of a node that has left the cluster may have been rejected. An archive without new transactions is read
+// only if it is needed.
+func (r *Route) add(l Logs, isNeeded bool) {
+	from := l.Locate(r.end)
+	for n := len(r.Segments); n > 0 && l.overlaps(r.end); n-- {
+		previous := &r.Segments[n-1]
+		if from = previous.From; l.overlaps(from) {
+			r.Segments = r.Segments[:n-1]
+			continue
+		}
+		from = Cursor{GTID: GTID{Domain: l.To.Domain, Server: l.To.Server, Seqno: l.First.Number}, Last: l.First}
+		previous.To = from
+		break
+	}
+	if !l.continues(r.end) {
+		from = Cursor{GTID: l.From}
+	}
+	if isNeeded || compareLogged(l.End(), from) != 0 {
+		r.Segments = append(r.Segments, Segment{Logs: l, From: from, To: Cursor{GTID: l.End().GTID}})
+	}
+	r.end, r.node = l.End(), l.Node
+	if l.Time.After(r.Until) {
+		r.Until = l.Time
+	}
+}
+
+// endAt ends the route at a cursor. It returns false if the route does not reach it.
+func (r *Route) endAt(to Cursor) bool {
+	if to.GTID.IsZero() || compareApplied(r.end, to) < 0 && compareLogged(r.end, to) < 0 {
+		return false
+	}
+	if n := len(r.Segments); n > 0 {
+		r.Segments[n-1].To = r.Segments[n-1].Logs.Locate(to)
+	}
+	return true
 }
 
 // RecoverableUntil returns the time until which the store has all transactions since a backup. This
 // is the time of the backup if no binary logs continue it.
 func (c Catalog) RecoverableUntil(b Backup) time.Time {
-	r, _ := c.Of(b.Cluster).follow(b)
+	r, _ := c.Usable(b).follow(b, Cursor{}, Logs{})
 	if len(r.Gaps) > 0 {
 		return r.Gaps[0].Since
 	}
 	return r.Until
-}
-
-// Choose returns the newest proven backup that is from before a time or from before a transaction.
-// The caller sets at most one of the two arguments. If both are zero, every proven backup is
-// suitable. The catalog must be that of one cluster; see [Catalog.Of].
-//
-// No binary logs continue a backup that has no GTID. So an older backup is better if its logs lead further.
-func (c Catalog) Choose(before time.Time, transaction GTID) (Backup, error) {
-	isSuitable := func(b Backup) bool {
-		switch {
-		case !before.IsZero():
-			return !b.Time.IsZero() && b.Time.Before(before)
-		case !transaction.IsZero():
-			return !b.GTID.IsZero() && b.GTID.Seqno < transaction.Seqno
-		}
-		return true
-	}
-	b, ok := c.newestProven(isSuitable)
-	if ok && b.GTID.IsZero() {
-		older, ok := c.newestProven(func(b Backup) bool { return isSuitable(b) && !b.GTID.IsZero() })
-		if ok && c.RecoverableUntil(older).After(b.Time) {
-			return older, nil
-		}
-	}
-	switch {
-	case ok:
-		return b, nil
-	case len(c.Backups) == 0:
-		return b, errors.New("the store has no backup of this cluster; to make one, run: holdfast-backup run")
-	case before.IsZero() && transaction.IsZero():
-		return b, fmt.Errorf("no backup in the store is proven; to restore the newest one into a scratch server, run: holdfast-backup verify %s", c.last().ID)
-	}
-	return b, errors.New("the store has no proven backup (tested by a restore) of this cluster from before the chosen time or transaction; to use an untested backup, or one of another cluster, add --backup with its name from: holdfast-backup list")
 }

@@ -8,7 +8,7 @@ import (
 )
 
 // to returns the target with this last transaction.
-func to(number uint64) Target { return Target{To: GTID{1, 1, number}} }
+func to(number uint64) Target { return Target{To: Cursor{GTID: GTID{1, 1, number}}} }
 
 func TestRoute(t *testing.T) {
 	t.Parallel()
@@ -22,18 +22,18 @@ func TestRoute(t *testing.T) {
 		{"to the last transaction", "1full 2db1:0-200 2db2:0-190", Target{}, "db1:100-200"},
 		{"no later transactions", "1full", Target{}, ""},
 		{"to the position of the backup", "1full", to(100), ""},
-		{"later logs replace the end of earlier ones", "1full 2db1:0-150 3db2:140-260 4db3:250-400", to(390), "db1:100-140 db2:140-250 db3:250-390"},
+		{"each node has only a part of the logs", "1full 2db1:0-150 3db2:140-260 4db3:250-400", to(390), "db1:100-150 db2:150-260 db3:260-390"},
 		{"to a position before the backup", "1full 2db1:0-200", to(99), "choose an older backup"},
-		{"another domain", "1full 2db1:0-200", Target{To: GTID{11, 1, 150}}, "whose GTIDs begin with 1-"},
+		{"another domain", "1full 2db1:0-200", Target{To: Cursor{GTID: GTID{11, 1, 150}}}, "whose GTIDs begin with 1-"},
 		{"not archived yet", "1full 2db1:0-150", to(390), "end at 1-1-150, before 1-1-390"},
 		{"time that is not archived yet", "1full 2db1:0-150", Target{Before: day(3)}, "the store has the transactions until"},
-		{"gap", gap, to(390), "gap after 1-1-150 (those of db1 begin only after 1-1-160"},
+		{"gap", gap, to(390), "gap after 1-1-150 (those of db1 begin anew after 1-1-160"},
 		{"gap before the newest state", gap, Target{}, "the last safe point is: --backup 1full --before 1-1-151; "},
 		{"last safe point", gap, to(150), "db1:100-150"},
 		{"time before the gap", gap, Target{Before: day(1.5)}, "db1:100-150 db1:160-400"},
 		{"time in the gap", gap, Target{Before: day(2.5)}, "--skip-gaps"},
 		{"skipped gap", gap, Target{SkipGaps: true}, "db1:100-150 db1:160-400"},
-		{"gap that another node fills", gap + " 3db2:0-300", Target{}, "db2:100-160 db1:160-400"},
+		{"gap that another node fills", gap + " 3db2:0-300", Target{}, "db2:100-300 db1:300-400"},
 		{"logs were off", gap + " 2.5db1=logs", Target{}, "gap after 1-1-150 (on db1, problem logs)"},
 		{"logs were off on all nodes, so that no number is missing", "1full 2db1:0-150 2.5db1=logs 3db1:150-400", Target{}, "gap after 1-1-150 (on db1"},
 		{"logs were off on one node of an idle cluster", "1full 2db1:0-150 2.5db1=logs 2.6db2:0-150 3db1:150-400", Target{}, "db2:100-150 db1:150-400"},
@@ -51,7 +51,7 @@ func TestRoute(t *testing.T) {
 		r, err := c.Route(c.Backups[0], test.target)
 		var got []string
 		for _, s := range r.Segments {
-			got = append(got, fmt.Sprintf("%s:%d-%d", s.Logs.Node, s.From.Seqno, s.To.Seqno))
+			got = append(got, fmt.Sprintf("%s:%d-%d", s.Logs.Node, s.From.GTID.Seqno, s.To.GTID.Seqno))
 		}
 		if err != nil && (test.want == "" || !strings.Contains(err.Error(), test.want)) || err == nil && strings.Join(got, " ") != test.want {
 			t.Errorf("%s: %q, %v; want %q", test.name, got, err, test.want)

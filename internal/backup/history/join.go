@@ -17,7 +17,7 @@ import (
 // Join writes the transactions that lead from a backup to a target into a directory, which it empties first. It
 // returns the errors of [catalog.Catalog.Route], also for a gap that is found only in the files.
 func Join(ctx context.Context, s Store, c catalog.Catalog, base catalog.Backup, target catalog.Target, directory string) (Result, error) {
-	c = c.Of(base.Cluster)
+	c = c.Usable(base)
 	var ignored []string
 	for { // each repetition has fewer transactions in its catalog
 		route, err := c.Route(base, target)
@@ -27,17 +27,16 @@ func Join(ctx context.Context, s Store, c catalog.Catalog, base catalog.Backup, 
 		if err != nil {
 			return Result{}, err
 		}
-		j := joiner{store: s, catalog: c, base: base, route: route, before: target.Before, output: output{directory: directory}}
-		j.result = WithoutLogs(base, route)
+		j := joiner{store: s, catalog: c, base: base, target: target, output: output{directory: directory}, result: WithoutLogs(base, route)}
 		j.result.ignored = ignored
-		err = j.run(ctx)
+		err = j.run(ctx, route.Segments)
 		d, k := defect{}, conflict{}
 		switch {
 		case errors.As(err, &d):
-			c = j.catalog.Cut(d.logs, d.after, d.upTo, d.problem)
+			c = c.Cut(d.logs, d.end, d.from, d.first, d.problem)
 			ignored = append(ignored, fmt.Sprintf("note: on %s, %s", d.logs.Node, d.problem))
 		case errors.As(err, &k):
-			c = j.catalog.Reject(k.logs, k.number, k.Error())
+			c = c.Reject(k.logs, k.seqno, k.Error())
 			ignored = append(ignored, fmt.Sprintf("note: on %s, %s; they are not used", k.logs.Node, k))
 		default:
 			return j.result, err
@@ -45,35 +44,23 @@ func Join(ctx context.Context, s Store, c catalog.Catalog, base catalog.Backup, 
 	}
 }
 
-// conflict means that an archive has another history than a newer archive or a backup.
-type conflict struct {
-	logs    catalog.Logs
-	number  uint64
-	witness string
-}
-
-func (k conflict) Error() string {
-	return fmt.Sprintf("the binary logs have another transaction with the number %d than %s, as after a vote or a forced bootstrap", k.number, k.witness)
-}
-
 // joiner is one attempt to follow a route.
 type joiner struct {
 	store   Store
 	catalog catalog.Catalog
 	base    catalog.Backup
-	route   catalog.Route
-	before  time.Time
+	target  catalog.Target
 
 	sources []*source // all that were opened
 	output  output
 	result  Result
 }
 
-// run writes the transactions of the route.
-func (j *joiner) run(ctx context.Context) (err error) {
-	for _, segment := range j.route.Segments {
+// run writes the transactions of the segments.
+func (j *joiner) run(ctx context.Context, segments []catalog.Segment) (err error) {
+	for i, segment := range segments {
 		var hasEnded bool
-		if hasEnded, err = j.copySegment(ctx, segment); hasEnded || err != nil {
+		if hasEnded, err = j.copySegment(ctx, segment, i == len(segments)-1); hasEnded || err != nil {
 			break
 		}
 	}
@@ -82,146 +69,152 @@ func (j *joiner) run(ctx context.Context) (err error) {
 		s.closeFile()
 		err = cmp.Or(err, os.RemoveAll(s.directory))
 	}
-	j.result.Files = j.output.paths
+	j.result.Files, j.result.origins = j.output.paths, j.output.origins
 	return err
 }
 
 // copySegment writes the transactions of a segment. It returns true if it has reached the time of the target.
-func (j *joiner) copySegment(ctx context.Context, segment catalog.Segment) (bool, error) {
+func (j *joiner) copySegment(ctx context.Context, segment catalog.Segment, isLast bool) (bool, error) {
 	j.result.isOld = j.result.isOld || !segment.Logs.HasPositions
-	position := segment.From
-	main, err := j.open(ctx, segment.Logs, position)
+	main, err := j.open(ctx, segment.Logs, segment.From)
 	if err != nil {
 		return false, err
 	}
-	for wasBorrowed := false; position.Seqno < segment.To.Seqno; {
-		next, ok, err := main.after(ctx, position, j.check)
+	// at is the end of the written transactions, in the numbers of main.
+	at := catalog.Cursor{GTID: segment.Logs.To}
+	if at.GTID.Seqno, err = main.seek(ctx, segment.From); err != nil {
+		return false, err
+	}
+	if at.Last = main.read.Last; j.result.Count == 0 && main.read.GTID.Seqno > max(segment.To.Limit(at.Last), segment.Logs.From.Seqno) {
+		return false, j.base.TooLateError(segment.To.GTID)
+	}
+	for {
+		next, err := j.findNext(ctx, main, at, segment.To)
 		if err != nil {
 			return false, err
 		}
-		if !ok {
-			next = binlog.Transaction{GTID: segment.To.Next()}
-		}
-		from, checkedUpTo := main, uint64(0)
-		// After a borrowed transaction, the logs must agree again. Otherwise they only count differently.
-		if next.GTID.Seqno > position.Seqno+1 || wasBorrowed {
-			if from, next, checkedUpTo, err = j.fill(ctx, main, next, position); err != nil {
-				return false, err
+		isBeyond := next.source == nil || !segment.To.IsAfter(next.position, at.Last)
+		if j.result.count(at.GTID.Seqno, next, segment.To.Limit(at.Last)); isBeyond || j.isTooLate(next) {
+			if next.source != nil && (isLast || !isBeyond) && j.target.To.Last.Seqno == 0 {
+				err = j.result.stopBefore(ctx, next)
 			}
+			return !isBeyond, err
 		}
-		end := min(next.GTID.Seqno-1, segment.To.Seqno)
-		checked := min(end, max(checkedUpTo, position.Seqno)) - position.Seqno
-		j.result.holes, j.result.unchecked = j.result.holes+checked, j.result.unchecked+end-position.Seqno-checked
-		if next.GTID.Seqno > segment.To.Seqno {
-			break
-		}
-		if j.isTooLate(next, from.logs) {
-			return true, nil
-		}
-		if position, wasBorrowed = next.GTID, from != main; wasBorrowed {
-			j.result.borrowed[from.logs.Node]++
-		}
-		if err := j.write(from, next); err != nil {
+		if err := j.output.write(next.source, next.Transaction); err != nil {
 			return false, err
 		}
+		next.source.take()
+		if at.GTID.Seqno = next.position.Number; next.Seqno > 0 {
+			at.Last = next.position
+		}
+		j.result.add(next, next.source != main)
 	}
-	return false, nil
+}
+
+// candidate is the next transaction of a source.
+type candidate struct {
+	binlog.Transaction
+	source   *source          // nil: there is none
+	position catalog.Position // in the numbers of the main source
+	// checkedUpTo is the highest of these numbers that the logs of another node reach.
+	checkedUpTo uint64
+}
+
+// findNext returns the transaction after a cursor. If main lacks numbers there, it is the first one that another node has
+// in their place. to is the end of the segment.
+func (j *joiner) findNext(ctx context.Context, main *source, at, to catalog.Cursor) (candidate, error) {
+	t, ok, err := main.peek(ctx)
+	own := candidate{Transaction: t, source: main, position: t.Position()}
+	if !ok {
+		own = candidate{position: catalog.Position{Number: main.logs.End().GTID.Seqno + 1}}
+	}
+	if err != nil || own.position.Number <= at.GTID.Seqno+1 || at.GTID.Seqno >= to.Limit(at.Last) && !to.IsAfter(own.position, at.Last) {
+		return own, err
+	}
+	best := own
+	for _, l := range j.catalog.OtherLogs(main.logs.Node, at) {
+		other, err := j.borrow(ctx, l, at, own)
+		if err != nil {
+			return best, err
+		}
+		checkedUpTo := max(best.checkedUpTo, other.checkedUpTo)
+		if other.source != nil && other.position.Number < best.position.Number {
+			best = other
+		}
+		best.checkedUpTo = checkedUpTo
+	}
+	return best, nil
+}
+
+// borrow returns the transaction after a cursor in the logs of another node, if it comes before own, the next one of the
+// main source. Where the nodes begin to count differently, the other logs have a transaction of the main source in the
+// place of a hole.
+func (j *joiner) borrow(ctx context.Context, l catalog.Logs, at catalog.Cursor, own candidate) (candidate, error) {
+	s, err := j.open(ctx, l, l.Locate(at))
+	if err != nil {
+		return candidate{}, err
+	}
+	number, err := s.seek(ctx, l.Locate(at))
+	t, ok, peekError := s.peek(ctx)
+	if err == nil && ok && t.IsSameDDL(j.result.Last) {
+		s.take()
+		number = t.GTID.Seqno
+		t, ok, peekError = s.peek(ctx)
+	}
+	c := candidate{checkedUpTo: at.GTID.Seqno + max(l.End().GTID.Seqno, number) - number}
+	isKnown := t.IsSameDDL(own.Transaction) || t.Seqno > 0 && (t.Seqno <= at.Last.Seqno || own.Seqno > 0 && t.Seqno >= own.Seqno)
+	if ok && !isKnown {
+		c.Transaction, c.source, c.position = t, s, catalog.Position{Number: at.GTID.Seqno + t.GTID.Seqno - number, Seqno: t.Seqno}
+	}
+	return c, cmp.Or(err, peekError)
 }
 
 // isTooLate reports whether a transaction is of the time of the target, or later. A client can set the time of
 // its transactions, so a time long after the archive was made says nothing.
-func (j *joiner) isTooLate(t binlog.Transaction, l catalog.Logs) bool {
-	isPlausible := l.Archived.IsZero() || t.Time.Before(l.Archived.Add(time.Hour))
-	return !j.before.IsZero() && !t.Time.Before(j.before) && isPlausible
+func (j *joiner) isTooLate(c candidate) bool {
+	archived := c.source.logs.Archived
+	return !j.target.Before.IsZero() && !c.Time.Before(j.target.Before) && (archived.IsZero() || c.Time.Before(archived.Add(time.Hour)))
 }
 
-// write appends a transaction to the result. If the backup has it already, the backup has all earlier ones,
-// too: the node of the backup has not logged them.
-func (j *joiner) write(from *source, t binlog.Transaction) error {
-	j.result.Last = t
-	if t.Seqno > 0 && t.Seqno <= j.base.Seqno {
-		j.result.Count = 0
-		return j.output.discard()
-	}
-	j.result.Count++
-	return j.output.write(from.reader, t)
-}
-
-// fill returns the first transaction after a position in the logs of any node, and its source. next is that of
-// main. The logs of another node were searched up to the number checkedUpTo.
-func (j *joiner) fill(ctx context.Context, main *source, next binlog.Transaction, position catalog.GTID) (from *source, first binlog.Transaction, checkedUpTo uint64, err error) {
-	from, first = main, next
-	for _, l := range j.catalog.OtherLogs(main.logs.Node, position) {
-		other, err := j.open(ctx, l, position)
-		if err != nil {
-			return nil, first, 0, err
-		}
-		t, ok, err := other.after(ctx, position, j.check)
-		if err != nil {
-			return nil, first, 0, err
-		}
-		if checkedUpTo = max(checkedUpTo, l.To.Seqno); !ok {
-			continue
-		}
-		if areInConflict(t, next) || areInConflict(t, j.result.Last) {
-			older, newer := l, main.logs
-			if newer.Time.Before(older.Time) {
-				older, newer = newer, older
-			}
-			return nil, first, 0, conflict{logs: older, number: min(t.GTID.Seqno, older.To.Seqno), witness: "the logs of " + newer.Node}
-		}
-		if t.GTID.Seqno < first.GTID.Seqno {
-			from, first = other, t
-		}
-	}
-	return from, first, checkedUpTo, nil
-}
-
-// areInConflict reports whether two transactions cannot be of the same history. A change of a sequence has no
-// seqno and is no DDL, and healthy nodes log it under different numbers.
-func areInConflict(a, b binlog.Transaction) bool {
-	order := cmp.Compare(a.GTID.Seqno, b.GTID.Seqno)
-	if a.Seqno > 0 && b.Seqno > 0 {
-		return cmp.Compare(a.Seqno, b.Seqno) != order
-	}
-	return order == 0 && (a.IsDDL && b.Seqno > 0 || b.IsDDL && a.Seqno > 0)
-}
-
-// open returns the source of an archive, at a position or before it.
-func (j *joiner) open(ctx context.Context, l catalog.Logs, position catalog.GTID) (*source, error) {
+// open returns the source of an archive, at a cursor or before it.
+func (j *joiner) open(ctx context.Context, l catalog.Logs, c catalog.Cursor) (*source, error) {
 	if i := slices.IndexFunc(j.sources, func(s *source) bool { return s.logs == l }); i >= 0 {
 		return j.sources[i], nil
 	}
-	directory := filepath.Join(j.output.directory, fmt.Sprint("archive", len(j.sources)))
-	s := &source{logs: l, store: j.store, directory: directory, bounds: newBounds(j.catalog, j.base), last: position}
+	s := &source{logs: l, store: j.store, directory: filepath.Join(j.output.directory, fmt.Sprint("archive", len(j.sources))), check: j.checkHistory}
 	j.sources = append(j.sources, s)
 	at := j.base.Begun
 	if j.result.Last.Time.After(at) {
 		at = j.result.Last.Time
 	}
-	return s, s.open(ctx, at)
+	return s, s.open(ctx, c, at)
 }
 
-// check compares a transaction of a source with the recorded positions. It returns a conflict if an archive
-// that the result depends on must not be used, and removes other such archives from the catalog.
-func (j *joiner) check(s *source, t binlog.Transaction) error {
-	if t.Seqno == 0 || t.GTID.Seqno > s.logs.To.Seqno {
-		return nil
+// conflict means that an archive has another history than the backup, or than a newer archive.
+type conflict struct {
+	logs    catalog.Logs
+	seqno   int64
+	witness string
+}
+
+func (k conflict) Error() string {
+	return fmt.Sprintf("the binary logs have another transaction with Galera's seqno %d than %s, as after a forced bootstrap", k.seqno, k.witness)
+}
+
+// checkHistory returns a conflict if a transaction that was written after a start of the server has a seqno that the
+// cluster had passed before this start.
+func (j *joiner) checkHistory(s *source, t binlog.Transaction, started time.Time) error {
+	if t.Seqno <= j.base.Seqno && !j.base.Time.IsZero() && j.base.Time.Before(started) {
+		return conflict{logs: s.logs, seqno: t.Seqno, witness: "the backup " + j.base.ID}
 	}
-	for _, b := range s.bounds.check(catalog.Position{Number: t.GTID.Seqno, Seqno: t.Seqno}) {
-		if b.time.After(s.logs.Time) || b.logs == s.logs {
-			return conflict{logs: s.logs, number: t.GTID.Seqno, witness: b.owner}
+	for _, l := range slices.Backward(j.catalog.Logs) {
+		had := l.Archived // a running server can log Last after Time
+		if l.Applied.Seqno == 0 {
+			had = l.Time
 		}
-		if !slices.Contains(j.catalog.Logs, b.logs) {
-			continue
+		if t.Seqno <= l.Last.Seqno && !had.IsZero() && had.Before(started) && l != s.logs {
+			return conflict{logs: l, seqno: t.Seqno, witness: "the later ones of " + s.logs.Node}
 		}
-		k := conflict{logs: b.logs, number: b.logs.To.Seqno, witness: "the logs of " + s.logs.Node}
-		isUsed := func(l catalog.Logs) bool { return l.Node == b.logs.Node && !l.Archived.After(b.logs.Archived) }
-		if slices.ContainsFunc(j.sources, func(s *source) bool { return isUsed(s.logs) }) ||
-			slices.ContainsFunc(j.route.Segments, func(s catalog.Segment) bool { return isUsed(s.Logs) }) {
-			return k
-		}
-		j.catalog = j.catalog.Reject(k.logs, k.number, k.Error())
 	}
 	return nil
 }

@@ -1,6 +1,7 @@
 package history
 
 import (
+	"context"
 	"fmt"
 	"maps"
 	"slices"
@@ -19,6 +20,8 @@ type Result struct {
 	// Until is the time whose newest state the store has.
 	Until time.Time
 
+	origins   []origin
+	next      string           // describes the transaction before which a target has ended the result
 	holes     uint64           // numbers that the logs of several nodes lack
 	unchecked uint64           // numbers that one log lacks, without another log for that time
 	borrowed  map[string]int64 // transactions that fill holes, by their node
@@ -30,6 +33,37 @@ type Result struct {
 // WithoutLogs returns the result before the first transaction of a route.
 func WithoutLogs(base catalog.Backup, route catalog.Route) Result {
 	return Result{Last: binlog.Transaction{GTID: base.GTID}, Until: route.Until, gaps: route.Gaps, borrowed: map[string]int64{}}
+}
+
+// add counts a transaction that was written.
+func (r *Result) add(c candidate, isBorrowed bool) {
+	if r.Last, r.Count = c.Transaction, r.Count+1; isBorrowed {
+		r.borrowed[c.source.logs.Node]++
+	}
+}
+
+// count counts the numbers that are missing between a number and the next transaction, up to a limit.
+func (r *Result) count(after uint64, next candidate, limit uint64) {
+	end := max(after, min(next.position.Number-1, limit))
+	checked := min(end, max(after, next.checkedUpTo))
+	r.holes, r.unchecked = r.holes+checked-after, r.unchecked+end-checked
+}
+
+// stopBefore records the first transaction that is not restored, so that the operator sees whether it is the intended one.
+func (r *Result) stopBefore(ctx context.Context, c candidate) error {
+	text, err := c.source.reader.Describe(ctx, c.Transaction)
+	r.next = fmt.Sprintf("%s in the logs of %s: %s", c.Transaction, c.source.logs.Node, text)
+	return err
+}
+
+// NodeAt returns the node from whose logs the transaction at an offset of a file is.
+func (r Result) NodeAt(path string, offset int64) (node string) {
+	for _, o := range r.origins {
+		if o.path == path && o.offset <= offset {
+			node = o.node
+		}
+	}
+	return node
 }
 
 // Notes returns what an operator should know about the result, a sentence each.
@@ -51,6 +85,9 @@ func (r Result) Notes() []string {
 	}
 	for _, g := range r.gaps {
 		notes = append(notes, fmt.Sprintf("WARNING: the restored data lack the transactions in a gap after %s (%s)", catalog.FormatTime(g.Since), g.Cause))
+	}
+	if r.next != "" {
+		notes = append(notes, "stopping before "+r.next)
 	}
 	return notes
 }

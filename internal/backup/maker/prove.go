@@ -119,7 +119,7 @@ func (h Maker) proveLogs(ctx context.Context, c catalog.Catalog, base, b catalog
 	if err != nil {
 		return judge(r, err)
 	}
-	logs, err := player.Join(ctx, c, base, catalog.Target{To: b.GTID})
+	logs, err := player.Join(ctx, c, base, catalog.Target{To: b.Cursor()})
 	if err != nil {
 		return judge(r, err)
 	}

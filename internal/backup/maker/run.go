@@ -116,6 +116,7 @@ func (h Maker) makeCopy(ctx context.Context, o Options, state server.State, next
 		return disk.WithCheck(ctx, h.requireNoFloatingIP, copyData)
 	})
 	if err == nil {
+		b.Last = archive.LastPosition(ctx, l, b.GTID)
 		h.Printf("writing %s to the backup store", disk.FormatBytes(disk.Size(dir)))
 		_, err = h.Store.Save(ctx, dir, h.Node, b.Tags())
 	}

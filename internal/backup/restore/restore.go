@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"holdfast/internal/backup/archive"
@@ -28,11 +29,12 @@ type Point struct {
 	Backup      string       // id; "": the newest suitable one
 	Time        time.Time    // the state just before this time, or
 	Transaction catalog.GTID // just before this transaction; neither: the newest state
+	Node        string       // in whose logs the transaction has this GTID; "": this node
 	SkipGaps    bool         // go on without the transactions that the binary logs in the store lack
 }
 
-// ParsePoint reads the value of --before: a GTID or a time, which is local if it has no zone. It
-// ignores fractions of a second, which binary logs do not have.
+// ParsePoint reads the value of --before: GTID, NODE:GTID, or a time, which is local if it has no
+// zone. It ignores fractions of a second, which binary logs do not have.
 func ParsePoint(text string) (p Point, err error) {
 	for _, layout := range []string{"2006-01-02 15:04:05", "2006-01-02 15:04", "2006-01-02T15:04:05"} {
 		if at, err := time.ParseInLocation(layout, text, time.Local); err == nil {
@@ -45,7 +47,11 @@ func ParsePoint(text string) (p Point, err error) {
 	if _, err := time.Parse(time.DateOnly, text); err == nil {
 		return p, fmt.Errorf("%s has no time of day; write for example \"%s 14:00:00\"", text, text)
 	}
-	if p.Transaction, err = catalog.ParseGTID(text); err != nil {
+	gtid := text
+	if node, rest, ok := strings.Cut(text, ":"); ok {
+		p.Node, gtid = node, rest
+	}
+	if p.Transaction, err = catalog.ParseGTID(gtid); err != nil {
 		return p, fmt.Errorf("%q is neither a time, such as \"2026-12-31 14:00:00\", nor a GTID, such as 0-1-4711", text)
 	}
 	if p.Transaction.Before().IsZero() {
@@ -78,6 +84,11 @@ func (s source) backup() catalog.Backup { return s.chain[len(s.chain)-1] }
 // findSource returns the backup and the binary logs that lead to a point. It uses the backups of
 // another cluster only if the operator has chosen one, or if the cluster of this node is new.
 func (h Restorer) findSource(ctx context.Context, c catalog.Catalog, p Point) (source, error) {
+	if p.Node != "" && !slices.ContainsFunc(c.Logs, func(l catalog.Logs) bool { return l.Node == p.Node }) &&
+		!slices.ContainsFunc(c.Backups, func(b catalog.Backup) bool { return b.Node == p.Node }) {
+		return source{}, fmt.Errorf("--before names the node %s, but the store has nothing from it; run holdfast-backup logs there, or omit the name", p.Node)
+	}
+	p.Node = cmp.Or(p.Node, h.Node)
 	if p.Backup != "" {
 		return findSource(c, p)
 	}
@@ -121,7 +132,7 @@ func findSource(c catalog.Catalog, p Point) (s source, err error) {
 
 // target returns the state to which the binary logs must lead.
 func (s source) target() catalog.Target {
-	return catalog.Target{To: s.Transaction.Before(), Before: s.Time, SkipGaps: s.SkipGaps}
+	return catalog.Target{To: catalog.Cursor{GTID: s.Transaction.Before()}, Node: s.Node, Before: s.Time, SkipGaps: s.SkipGaps}
 }
 
 // load restores the data of a source into a directory, and starts a server with them. It returns
@@ -138,7 +149,7 @@ func (h Restorer) load(ctx context.Context, s source, directory string) (*scratc
 	}
 	restored, err := player.Load(ctx, s.chain, logs, directory)
 	if failure := (*replay.Failure)(nil); errors.As(err, &failure) {
-		err = fmt.Errorf("%w; the last safe point is: --backup %s --before %s; a later backup may have the later data", err, s.backup().ID, failure.Transaction.GTID)
+		err = fmt.Errorf("%w; the last safe point is: --backup %s --before %s; a later backup may have the later data", err, s.backup().ID, failure.Transaction.GTID.On(failure.Node, h.Node))
 	}
 	return restored, logs.Last, err
 }

@@ -132,6 +132,7 @@ func TestParsePoint(t *testing.T) {
 		"2026-12-31 14:00:00.9": "the state before 2026-12-31 14:00:00",
 		"1-1-1":                 "no state before the transaction 1-1-1",
 		"1-1-4711":              "the state before the transaction 1-1-4711",
+		"db2:1-1-4711":          "the state before the transaction 1-1-4711",
 		"2026-12-31":            "no time of day",
 		"yesterday":             "neither a time",
 	} {

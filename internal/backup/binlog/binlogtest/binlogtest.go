@@ -38,6 +38,7 @@ type Log struct {
 // Parse returns a log from words:
 //
 //	^4         the file follows the transaction 4; with ^^4, the server has just started
+//	^4@20      the same, but the file begins at the time of the transaction 20
 //	5          the transaction 1-1-5, which changes rows, and has the seqno 105
 //	5:207      the same with another seqno
 //	5d, 5s     DDL, and a change of a sequence, which have no seqno
@@ -46,12 +47,11 @@ type Log struct {
 //	encrypted  the begin of encrypted events
 func Parse(words string) *Log {
 	l := &Log{data: []byte("\xfebin")}
-	var from uint64
-	_, _ = fmt.Sscanf(strings.TrimLeft(words[:strings.IndexByte(words+" ", ' ')], "^"), "%d", &from)
-	if !strings.HasPrefix(words, "^") {
-		from = 0
+	var from, at uint64
+	if strings.HasPrefix(words, "^") {
+		_, _ = fmt.Sscanf(strings.TrimLeft(words, "^"), "%d@%d", &from, &at) // the second number is optional
 	}
-	l.now = Time(from)
+	l.now = Time(max(from, at))
 	started := uint64(0)
 	if strings.HasPrefix(words, "^^") {
 		started = uint64(l.now.Unix())
