@@ -8,8 +8,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"regexp"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -174,9 +172,15 @@ func (p player) applyRelay(ctx context.Context, r relay) error {
 	}
 	for {
 		err = p.runThread(ctx, r)
-		if refused := (*StatementError)(nil); !errors.As(err, &refused) || !p.installPlugin(ctx, refused) {
-			return cmp.Or(err, p.execute(ctx, "STOP SLAVE "+connection, "RESET SLAVE "+connection+" ALL"))
+		if refused := (*StatementError)(nil); errors.As(err, &refused) {
+			if p.installPlugin(ctx, refused) {
+				continue
+			}
+			if err = p.skipRemoteRows(ctx, r, refused); err == nil && refused.Offset < r.starts[len(r.starts)-1].inLog {
+				continue
+			}
 		}
+		return cmp.Or(err, p.execute(ctx, "STOP SLAVE "+connection, "RESET SLAVE "+connection+" ALL"))
 	}
 }
 
@@ -230,44 +234,4 @@ func (p player) readStatus(ctx context.Context) (map[string]string, error) {
 		status[name] = fields[i].(*sql.NullString).String
 	}
 	return status, nil
-}
-
-// threadError removes from an error of the replication thread the statement, which the caller has in
-// full, and positions, which are those of the relay log.
-func threadError(text string) string {
-	if match := regexp.MustCompile(`(?s)^Error '(.*?)' on query\. Default database: `).FindStringSubmatch(text); match != nil {
-		return match[1]
-	}
-	return regexp.MustCompile(`(, Error_code: \d+)?; (handler error|the event's master log) .*`).ReplaceAllString(text, "")
-}
-
-// explain returns a *StatementError if err is the fault of the transaction at an offset. Otherwise the
-// same transaction may succeed another time, and it returns err.
-func (p player) explain(err error, offset int64) error {
-	var answer *mysql.MySQLError
-	if !errors.As(err, &answer) {
-		return err
-	}
-	// Out of disk, memory, files or threads; interrupted; the relay log or its position cannot be read or written.
-	circumstances := []uint16{3, 5, 23, 1021, 1026, 1037, 1038, 1041, 1053, 1114, 1135, 1317, 1593, 1594, 1927, 1942}
-	systemError := regexp.MustCompile(`(?i)(errno|errcode|error):? (5|12|23|24|27|28|122|135) "`)
-	if slices.Contains(circumstances, answer.Number) || systemError.MatchString(answer.Message) {
-		return err
-	}
-	message := fmt.Sprintf("ERROR %d: %s", answer.Number, strings.Join(strings.Fields(answer.Message), " "))
-	return &StatementError{File: p.file, Offset: offset, Message: message, code: int(answer.Number)}
-}
-
-// installPlugin installs a plugin that a statement needs, and reports whether it has done so. The binary
-// logs do not have INSTALL SONAME, so a plugin that is newer than the backup shows only in this way.
-func (p player) installPlugin(ctx context.Context, refused *StatementError) bool {
-	const unknownEngine, pluginNotLoaded, unknownType = 1286, 1524, 4161
-	name := regexp.MustCompile(`'(\w+)'`).FindStringSubmatch(refused.Message)
-	if name == nil || !slices.Contains([]int{unknownEngine, pluginNotLoaded, unknownType}, refused.code) {
-		return false
-	}
-	var library string // of two libraries for FEDERATED, the usual one is ha_federatedx
-	err := p.session.QueryRowContext(ctx, "SELECT MAX(PLUGIN_LIBRARY) FROM information_schema.ALL_PLUGINS WHERE PLUGIN_NAME = ?"+
-		" HAVING MIN(PLUGIN_STATUS = 'NOT INSTALLED')", name[1]).Scan(&library)
-	return err == nil && p.execute(ctx, "INSTALL SONAME "+server.QuoteText(library)) == nil
 }

@@ -54,25 +54,26 @@ func TestLivePaths(t *testing.T) {
 			s.Query(t, "UPDATE "+name+" SET v = '"+suffix+"'; INSERT IGNORE INTO "+name+" SELECT seq, 'new' FROM shop.seq_1_to_"+itoa(len(names)*100))
 		}
 	}
-	s.Query(t, "CREATE DATABASE shop; CREATE TABLE shop.target (id INT PRIMARY KEY);"+
-		" CREATE SERVER self FOREIGN DATA WRAPPER mysql OPTIONS (USER 'mysql', DATABASE 'shop', SOCKET '"+s.Directory+"/socket');"+
+	s.Query(t, "CREATE DATABASE shop; CREATE TABLE shop.target (id INT PRIMARY KEY) ENGINE=MyISAM; CREATE USER remote@localhost; GRANT ALL ON shop.* TO remote@localhost;"+
+		" CREATE SERVER self FOREIGN DATA WRAPPER mysql OPTIONS (USER 'remote', DATABASE 'shop', SOCKET '"+s.Directory+"/socket');"+
 		" CREATE TABLE shop.remote (id INT PRIMARY KEY) ENGINE=FEDERATED CONNECTION='self/target';")
 	create("full")
 	s.Query(t, "SET GLOBAL innodb_log_checkpoint_now = ON") // else the copy takes the files as new ones
 	s.backUp(t)
 	create("incremental")
 	s.backUpChanges(t)
+	s.Query(t, "INSERT INTO shop.remote VALUES (1); INSERT INTO shop.remote VALUES (2); DROP TABLE shop.remote")
 	create("replayed")
 	s.Query(t, "ALTER TABLE shop.`i-full` FORCE; ALTER TABLE shop.`p-full` TRUNCATE PARTITION a; ALTER TABLE shop.`p-incremental` ADD n INT, FORCE")
-	rows := "SELECT COUNT(*), SUM(CRC32(v)) FROM " + strings.Join(names, "; SELECT COUNT(*), SUM(CRC32(v)) FROM ") + ";"
+	rows := "SHOW TABLES FROM shop; SELECT * FROM shop.target; SELECT COUNT(*), SUM(CRC32(v)) FROM " + strings.Join(names, "; SELECT COUNT(*), SUM(CRC32(v)) FROM ") + ";"
 	want, logs := query(t, s.client, rows), s.logs(t)
 
 	s.Stop()
 	before := checksums(t, tables, undo, redo, s.Directory)
 	restored, proof := s.prove(t)
 	check(t, restored.Replay(t.Context(), logs, nil))
-	if got := query(t, restored.Client, rows); got != want || proof.Counted != 6 {
-		t.Errorf("counted %d tables, and the rows are:\n%s\nwant 6, and:\n%s", proof.Counted, got, want)
+	if got := query(t, restored.Client, rows); got != want || proof.Counted != 5 {
+		t.Errorf("counted %d tables, and the rows are:\n%s\nwant 5, and:\n%s", proof.Counted, got, want)
 	}
 	process := "/proc/" + itoa(restored.process.Process.Pid)
 	for _, path := range []string{tables, undo, redo, s.Directory, "/etc/mysql", "/root", "/run", "/proc/1"} {

@@ -1,0 +1,78 @@
+package scratch
+
+import (
+	"cmp"
+	"context"
+	"database/sql"
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/go-sql-driver/mysql"
+
+	"holdfast/internal/backup/server"
+)
+
+// threadError removes from an error of the replication thread the statement, which the caller has in
+// full, and positions, which are those of the relay log.
+func threadError(text string) string {
+	if match := regexp.MustCompile(`(?s)^Error '(.*?)' on query\. Default database: `).FindStringSubmatch(text); match != nil {
+		return match[1]
+	}
+	return regexp.MustCompile(`(, Error_code: \d+)?; (handler error|the event's master log) .*`).ReplaceAllString(text, "")
+}
+
+// explain returns a *StatementError if err is the fault of the transaction at an offset. Otherwise the
+// same transaction may succeed another time, and it returns err.
+func (p player) explain(err error, offset int64) error {
+	var answer *mysql.MySQLError
+	if !errors.As(err, &answer) {
+		return err
+	}
+	// Out of disk, memory, files or threads; interrupted; the relay log or its position cannot be read or written.
+	circumstances := []uint16{3, 5, 23, 1021, 1026, 1037, 1038, 1041, 1053, 1114, 1135, 1317, 1593, 1594, 1927, 1942}
+	systemError := regexp.MustCompile(`(?i)(errno|errcode|error):? (5|12|23|24|27|28|122|135) "`)
+	if slices.Contains(circumstances, answer.Number) || systemError.MatchString(answer.Message) {
+		return err
+	}
+	message := fmt.Sprintf("ERROR %d: %s", answer.Number, strings.Join(strings.Fields(answer.Message), " "))
+	return &StatementError{File: p.file, Offset: offset, Message: message, code: int(answer.Number)}
+}
+
+// installPlugin installs a plugin that a statement needs, and reports whether it has done so. The binary
+// logs do not have INSTALL SONAME, so a plugin that is newer than the backup shows only in this way.
+func (p player) installPlugin(ctx context.Context, refused *StatementError) bool {
+	const unknownEngine, pluginNotLoaded, unknownType = 1286, 1524, 4161
+	name := regexp.MustCompile(`'(\w+)'`).FindStringSubmatch(refused.Message)
+	if name == nil || !slices.Contains([]int{unknownEngine, pluginNotLoaded, unknownType}, refused.code) {
+		return false
+	}
+	var library string // of two libraries for FEDERATED, the usual one is ha_federatedx
+	err := p.session.QueryRowContext(ctx, "SELECT MAX(PLUGIN_LIBRARY) FROM information_schema.ALL_PLUGINS WHERE PLUGIN_NAME = ?"+
+		" HAVING MIN(PLUGIN_STATUS = 'NOT INSTALLED')", name[1]).Scan(&library)
+	return err == nil && p.execute(ctx, "INSTALL SONAME "+server.QuoteText(library)) == nil
+}
+
+// skipRemoteRows repeats a transaction that has failed at a table such as a FEDERATED one, without the rows
+// of these tables, which belong to another server. It returns refused if the transaction has failed at
+// something else. The filter also skips DDL, so it is set for this transaction only.
+func (p player) skipRemoteRows(ctx context.Context, r relay, refused *StatementError) error {
+	var tables sql.NullString
+	err := p.session.QueryRowContext(ctx, "SELECT GROUP_CONCAT(TABLE_SCHEMA, '.', TABLE_NAME) FROM information_schema.TABLES WHERE NOT "+hasLocalRows).Scan(&tables)
+	if err != nil {
+		return err
+	}
+	if !slices.ContainsFunc(strings.Split(tables.String, ","), func(table string) bool { return strings.Contains(refused.Message, " event on table "+table+";") }) {
+		return refused
+	}
+	if next := slices.IndexFunc(r.starts, func(s start) bool { return s.inLog > refused.Offset }); next >= 0 {
+		r.size = r.starts[next].inRelay
+	}
+	const filter = "SET GLOBAL holdfast.replicate_ignore_table = "
+	if err := p.execute(ctx, filter+server.QuoteText(tables.String)); err != nil {
+		return err
+	}
+	return cmp.Or(p.runThread(ctx, r), p.execute(ctx, filter+"''"))
+}
