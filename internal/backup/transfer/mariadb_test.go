@@ -39,7 +39,7 @@ func TestWithServers(t *testing.T) {
 		"new name of a table": s.testNewTableName, "refusals": s.testRefusals, "taken names": s.testTakenNames,
 		"small transactions": s.testSmallTransactions, "wide rows": s.testWideRows, "engines": s.testEngines, "directories": s.testDirectories,
 		"failure": s.testFailure, "killed": s.testKilled, "failure after the tables": s.testLateFailure, "changed rows": s.testChangedRows,
-		"history of transactions": s.testHistoryOfTransactions, "scratch server": s.testScratchServer,
+		"history of transactions": s.testHistoryOfTransactions, "scratch server": s.testScratchServer, "sequences": s.testAdvanceSequences,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Cleanup(func() {

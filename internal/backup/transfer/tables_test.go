@@ -114,6 +114,17 @@ func (s servers) testHistoryOfTransactions(t *testing.T) {
 	s.checkSame(t, "SELECT id FROM trx.t ORDER BY id")
 }
 
+func (s servers) testAdvanceSequences(t *testing.T) {
+	s.live.Query(t, `CREATE DATABASE seq; USE seq; CREATE SEQUENCE up NOCACHE; CREATE SEQUENCE down INCREMENT BY -2 NOCACHE; CREATE SEQUENCE far NOCACHE;
+		CREATE SEQUENCE ring MAXVALUE 9 NOCACHE CYCLE; CREATE TABLE t (u INT UNSIGNED DEFAULT NEXTVAL(up), d BIGINT DEFAULT NEXTVAL(down),
+		f INT DEFAULT NEXTVAL(far), r INT DEFAULT NEXTVAL(ring)); INSERT INTO t VALUES (); INSERT INTO t VALUES (3, -3, 5000, 2), (700, -5, NULL, 3)`)
+	notes := 0
+	if err := AdvanceSequences(t.Context(), clientOf(s.live), func(string, ...any) { notes++ }); err != nil || notes != 2 {
+		t.Errorf("%v and %d notes, want two", err, notes)
+	}
+	s.check(t, "USE seq; SELECT NEXTVAL(up), NEXTVAL(down), NEXTVAL(far), NEXTVAL(ring)", "701\t-7\t2\t2")
+}
+
 // testDirectories: both servers could write into the directory, which has the files of the backup.
 func (s servers) testDirectories(t *testing.T) {
 	directory := mariadbtest.Directory(t)
