@@ -64,12 +64,11 @@ func startPeer(t *testing.T, first *mariadbtest.Server) *mariadbtest.Server {
 	check(t, err)
 	process := exec.Command("nsenter", "--net", "--target", strings.TrimSpace(string(pid)),
 		"setpriv", "--reuid=mysql", "--regid=mysql", "--init-groups", "--pdeathsig=KILL", "mariadbd", peer.Option())
-	if err := process.Start(); err != nil {
-		t.Fatal(err)
-	}
+	ended, err := program.Start(process, program.Program{})
+	check(t, err)
 	t.Cleanup(func() {
 		_ = process.Process.Signal(os.Kill) // it may have ended
-		_ = process.Wait()
+		<-ended
 	})
 	for begin := time.Now(); ; time.Sleep(100 * time.Millisecond) {
 		if state, _ := peer.Try("SHOW STATUS LIKE 'wsrep_local_state_comment'"); strings.HasSuffix(state, "Synced") {
