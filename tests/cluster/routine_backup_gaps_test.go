@@ -112,25 +112,36 @@ func (b backupNode) testUnsuitableLogs(t *testing.T, table, damage, repair, caus
 	b.checkGap(t, table, first, "1,2")
 	b.checkRestoredRows(t, table, first+" --skip-gaps", "1,2,4", "WARNING")
 	b.archiveAllLogs(t)
-	b.checkRestoredRows(t, table, first, "1,2,3,4", `took \d+ transactions? from the binary logs of`)
+	b.checkRestoredRows(t, table, first, "1,2,3,4")
 	b.checkHealthy(t)
 }
 
 // testOutvotedNode lets the node commit a write that the other nodes cannot apply, and archives its log before
-// it gets their data. Afterwards, the GTID of this write belongs to another one.
+// they vote. Afterwards, the GTID of this write belongs to another one.
 func (b backupNode) testOutvotedNode(t *testing.T) {
 	first := "--backup " + b.beginTable(t, "voted")
 	b.write(t, b.node, "INSERT INTO shop.voted VALUES (2)")
-	// Without a monitor, the server keeps its logs until they are archived.
-	b.run(t, b.node, "pcs", "node", "maintenance", b.node, "--wait=200")
-	b.runSQL(t, b.node, `SET wsrep_on=0; INSERT INTO shop.voted VALUES (7); SET wsrep_on=1; UPDATE shop.voted SET id = id + 100 WHERE id IN (1, 7)`)
+	b.succeed(t, "logs")
+	// The locks delay the vote. Without maintenance, the floating IP would leave the locked servers.
+	b.run(t, b.node, "sh", "-ec", "pcs property set maintenance-mode=true; crm_resource --wait")
+	func() {
+		for _, peer := range b.peers {
+			defer b.startSession(t, peer, "FLUSH TABLES WITH READ LOCK; DO SLEEP(600)")()
+			waitUntil(t, b.timeout, "the lock on "+peer, func(ctx context.Context) (string, bool) {
+				out, _ := b.Exec(ctx, peer, "mariadb", "-N", "-e", "SHOW PROCESSLIST")
+				return out, strings.Contains(out, "User sleep")
+			})
+		}
+		b.runSQL(t, b.node, `SET wsrep_on=0; INSERT INTO shop.voted VALUES (7); SET wsrep_on=1; UPDATE shop.voted SET id = id + 100 WHERE id IN (1, 7)`)
+		b.succeed(t, "logs")
+	}()
 	waitUntil(t, b.timeout, "the vote against "+b.node, func(ctx context.Context) (string, bool) {
 		out, _ := b.Exec(ctx, b.node, "mariadb", "-N", "-e", "SHOW STATUS LIKE 'wsrep_local_state_comment'")
 		return out, strings.Contains(out, "Inconsistent")
 	})
-	b.tryScript(t, b.node, "holdfast-backup logs") // it may refuse these logs
+	b.fail(t, "logs", "rejected transactions")
 	b.runSQL(t, b.peers[0], "INSERT INTO shop.voted VALUES (500)")
-	b.run(t, b.node, "pcs", "node", "unmaintenance", b.node)
+	b.endMaintenance(t)
 	b.waitSynced(t)
 	b.waitHealthy(t, b.node)
 	b.run(t, b.node, "pcs", "resource", "cleanup")
@@ -163,7 +174,9 @@ func (b backupNode) testDifferentNumbers(t *testing.T) {
 		other := backupNode{fixture: b.fixture, node: node}
 		other.checkRestoredRows(t, "numbered", "--before "+b.findTransaction(t, node, "truncate shop.numbered"), "1,2,3,4")
 	}
-	b.checkRestoredRows(t, "numbered", "", "5")
+	b.write(t, b.node, "SET sql_log_bin=0; INSERT INTO shop.numbered VALUES (6); SET sql_log_bin=1; INSERT INTO shop.numbered VALUES (7)")
+	b.archiveAllLogs(t)
+	checkNoMatch(t, b.checkRestoredRows(t, "numbered", "", "5,6,7"), "vote|WARNING")
 	b.archiveAllLogs(t)
 	b.backUp(t, replayed)
 	b.checkHealthy(t)

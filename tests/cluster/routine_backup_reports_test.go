@@ -37,6 +37,7 @@ func testBackupReports(t *testing.T, f *fixture) {
 	t.Run("cost of the replay", b.testReplaySettings)
 	t.Run("no room for the replay", b.testReplayWithoutRoom)
 	t.Run("tables that are not replicated", b.testLocalTables)
+	t.Run("backup without logs", b.testBackupWithoutLogs)
 	t.Run("interrupted restart", b.testInterruptedRestart)
 	t.Run("key file", func(t *testing.T) {
 		b.restartServer(t, createKeyFile+"\n"+writeOptions(keyOptions+"\ninnodb_encrypt_tables=ON\ninnodb_encrypt_log=ON"))
@@ -136,6 +137,27 @@ func (b backupNode) testLocalTables(t *testing.T) {
 	b.write(t, b.node, "DROP TABLE shop.in_myisam, shop.in_aria, shop.copy")
 	b.backUp(t)
 	checkNoMatch(t, b.checkHealthy(t), "in_myisam")
+}
+
+// testBackupWithoutLogs makes a backup while the server cannot read the option file of the binary logs. The
+// proven copy must not hide that later writes are lost.
+func (b backupNode) testBackupWithoutLogs(t *testing.T) {
+	func() {
+		b.restartServer(t, "chmod 600 "+logsOptionFile)
+		defer b.restartServer(t, "chmod 644 "+logsOptionFile)
+		id := b.backUp(t)
+		b.write(t, b.peers[0], "INSERT INTO shop.t VALUES (3)")
+		b.checkAlarm(t, b.node+" archives no binary logs")
+		b.fail(t, "restore table shop.t --as refused", "the last safe point is: --backup "+id)
+		b.checkRestoredRows(t, "t", "--backup "+id, "1,2")
+		defer b.changeSetting(t, "BINARY_LOGS=no")()
+		b.succeed(t, "run")
+		b.checkHealthy(t, "note: .*binary logs")
+	}()
+	b.succeed(t, "logs")
+	b.checkAlarm(t, "cannot be restored")
+	b.backUp(t)
+	b.checkHealthy(t)
 }
 
 // testInterruptedRestart interrupts holdfast-cluster restart on another node, which then keeps its turn.
