@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 )
 
@@ -208,23 +207,12 @@ func (c Catalog) markBrokenChains() {
 	}
 }
 
-// values returns the tags of the form NAME=VALUE.
-func (s Snapshot) values() map[string]string {
-	values := map[string]string{}
-	for _, tag := range s.Tags {
-		if name, value, ok := strings.Cut(tag, "="); ok {
-			values[name] = value
-		}
-	}
-	return values
-}
-
 // readBackup returns the backup that a snapshot and its tags describe, without its proof.
 func readBackup(s Snapshot, tags map[string]string) (Backup, error) {
 	b := Backup{
 		ID: tags["id"], Base: tags["base"], Node: s.Hostname, Time: s.Time, Cluster: tags["cluster"],
 		LSN: tags["lsn"], Version: tags["version"], snapshots: []string{s.ID},
-		Unreplicated: tags["unreplicated"], KeyFiles: tags["keys"],
+		Unreplicated: unescape(tags["unreplicated"]), KeyFiles: unescape(tags["keys"]),
 	}
 	var errs [6]error
 	var begun int64
@@ -250,7 +238,7 @@ func (b Backup) Tags() []string {
 	number := func(n int64) string { return strconv.FormatInt(n, 10) }
 	return tags("holdfast", b.Kind(), "id", b.ID, "base", b.Base, "begun", number(b.Begun.Unix()), "size", number(b.Size),
 		"cluster", b.Cluster, "seqno", number(b.Seqno), "gtid", b.GTID.String(), "last", b.Last.String(), "lsn", b.LSN,
-		"started", number(b.ServerStarted), "version", b.Version, "unreplicated", b.Unreplicated, "keys", b.KeyFiles)
+		"started", number(b.ServerStarted), "version", b.Version, "unreplicated", escape(b.Unreplicated), "keys", escape(b.KeyFiles))
 }
 
 // Notes returns a sentence for each thing that the backup cannot bring back.
@@ -279,18 +267,6 @@ func readProof(s Snapshot) Proof {
 func (p Proof) Tags(id string) []string {
 	return tags("holdfast", kindProof, "id", id, "counted", strconv.FormatInt(p.Counted, 10),
 		"tables", strconv.FormatInt(p.Tables, 10), "problem", p.Problem)
-}
-
-// tags returns NAME=VALUE for each pair of a name and a value, except empty values. It replaces
-// the commas in values by semicolons, because restic separates tags by commas.
-func tags(pairs ...string) []string {
-	var list []string
-	for i := 0; i < len(pairs); i += 2 {
-		if pairs[i+1] != "" {
-			list = append(list, pairs[i]+"="+strings.ReplaceAll(pairs[i+1], ",", ";"))
-		}
-	}
-	return list
 }
 
 // Of returns the part of the catalog that belongs to one Galera cluster. A restored cluster has a

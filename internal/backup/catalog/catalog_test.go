@@ -76,7 +76,7 @@ func storeAt(t *testing.T, text string, now time.Time) Catalog {
 		}
 		rest, named, _ := strings.Cut(rest, "/")
 		if outcome := map[byte]Outcome{'+': Passed, '-': Failed}[rest[len(rest)-1]]; outcome != "" {
-			add(day(n).Add(time.Hour), "db2", Replay{Outcome: outcome, From: base, Detail: "detail"}.Tags(b.ID))
+			add(day(n).Add(time.Hour), "db2", Replay{Outcome: outcome, From: base, Detail: "a, 5%2C"}.Tags(b.ID))
 			rest = rest[:len(rest)-1]
 		}
 		rest, isWithoutLogs := strings.CutSuffix(rest, "~")

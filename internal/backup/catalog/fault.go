@@ -37,7 +37,7 @@ type Fault struct {
 
 // readFault returns the fault that a snapshot and its tags describe.
 func readFault(s Snapshot, tags map[string]string) Fault {
-	f := Fault{Kind: FaultKind(tags["kind"]), Node: s.Hostname, Cluster: tags["cluster"], Problem: tags["problem"], snapshot: s.ID}
+	f := Fault{Kind: FaultKind(tags["kind"]), Node: s.Hostname, Cluster: tags["cluster"], Problem: unescape(tags["problem"]), snapshot: s.ID}
 	if at, err := time.Parse(time.RFC3339Nano, tags["time"]); err == nil && !s.Time.IsZero() {
 		f.Time = at
 	}
@@ -46,7 +46,7 @@ func readFault(s Snapshot, tags map[string]string) Fault {
 
 // Tags returns the tags of a new fault.
 func (f Fault) Tags() []string {
-	return tags("holdfast", kindFault, "kind", string(f.Kind), "cluster", f.Cluster, "time", f.Time.UTC().Format(time.RFC3339Nano), "problem", f.Problem)
+	return tags("holdfast", kindFault, "kind", string(f.Kind), "cluster", f.Cluster, "time", f.Time.UTC().Format(time.RFC3339Nano), "problem", escape(f.Problem))
 }
 
 // WithFaults returns the catalog with more faults.

@@ -84,7 +84,9 @@ func (l Logs) Locate(c Cursor) Cursor {
 func (c Catalog) OtherLogs(node string, from Cursor) []Logs {
 	var others []Logs
 	for _, l := range c.Logs {
-		if l.Node == node || !l.continues(from) || compareLogged(l.End(), l.Locate(from)) <= 0 {
+		// Numbers alone are too weak to take a transaction from another node, except in the logs of an earlier release.
+		canLocate := l.overlaps(from) || l.continues(from) && (!l.HasPositions || !from.hasSeqno())
+		if l.Node == node || !canLocate || compareLogged(l.End(), l.Locate(from)) <= 0 {
 			continue
 		}
 		switch i := slices.IndexFunc(others, func(other Logs) bool { return other.Node == l.Node }); {

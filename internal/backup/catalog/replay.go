@@ -36,7 +36,7 @@ func (r Replay) hasResult() bool { return r.Outcome == Passed || r.Outcome == Fa
 func (r Replay) Describe(id string) string {
 	switch r.Outcome {
 	case Passed:
-		return fmt.Sprintf("replayed %d transactions from %s to %s: %s", r.Transactions, r.From, id, r.Detail)
+		return fmt.Sprintf("replayed %s from %s to %s: %s", FormatCount(r.Transactions, "transaction"), r.From, id, r.Detail)
 	case Failed:
 		return fmt.Sprintf("the replay of the binary logs from %s to %s failed: %s", r.From, id, r.Detail)
 	case Skipped:
@@ -49,13 +49,13 @@ func (r Replay) Describe(id string) string {
 func readReplay(s Snapshot) Replay {
 	tags := s.values()
 	count, _ := strconv.ParseInt(tags["transactions"], 10, 64) // for messages only
-	return Replay{Time: s.Time, Outcome: Outcome(tags["outcome"]), From: tags["from"], Transactions: count, Detail: tags["detail"]}
+	return Replay{Time: s.Time, Outcome: Outcome(tags["outcome"]), From: tags["from"], Transactions: count, Detail: unescape(tags["detail"])}
 }
 
 // Tags returns the tags of the replay to a backup.
 func (r Replay) Tags(id string) []string {
 	return tags("holdfast", kindReplay, "id", id, "outcome", string(r.Outcome), "from", r.From,
-		"transactions", strconv.FormatInt(r.Transactions, 10), "detail", r.Detail)
+		"transactions", strconv.FormatInt(r.Transactions, 10), "detail", escape(r.Detail))
 }
 
 // ReplayBase returns the backup from which the binary logs are replayed to b, or else the reason why they

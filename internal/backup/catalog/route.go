@@ -107,23 +107,43 @@ func (c Catalog) follow(b Backup, to Cursor, last Logs) (r Route, isReached bool
 	}
 }
 
-// chooseNext returns the archive that leads furthest from the end of the route, and else the first one after a gap; zero
-// if none has anything new.
-func (r *Route) chooseNext(logs []Logs) (next Logs) {
+// chooseNext returns the archive with which the route goes on; zero if none has anything new. It is the one that leads
+// furthest, and else the first one after a gap.
+func (r *Route) chooseNext(logs []Logs) Logs {
+	var bySeqno, byNumber, apart Logs
 	for _, l := range logs { // the oldest first
-		isNew := cmp.Or(compareApplied(l.End(), r.end), l.Time.Compare(r.Until)) > 0
-		switch continues := l.continues(r.end); {
-		case !isNew, l.Time.IsZero() && l.From == l.To:
-		case !continues && compareLogged(l.End(), r.end) <= 0 && l.Last.Seqno > 0: // nothing lies between them
-		case next.Snapshot == "", continues && !next.continues(r.end):
-			next = l
-		case continues && compareApplied(l.End(), next.End()) >= 0:
-			next = l
-		case !continues && !next.continues(r.end) && cmp.Or(compareStarts(next, l), compareApplied(l.End(), next.End())) >= 0:
-			next = l
+		switch isFurther := func(best Logs) bool { return best.Snapshot == "" || compareApplied(l.End(), best.End()) >= 0 }; {
+		case !r.gainsFrom(l):
+		case l.overlaps(r.end):
+			if isFurther(bySeqno) {
+				bySeqno = l
+			}
+		case l.continues(r.end):
+			if isFurther(byNumber) {
+				byNumber = l
+			}
+		case apart.Snapshot == "" || cmp.Or(compareStarts(apart, l), compareApplied(l.End(), apart.End())) >= 0:
+			apart = l
 		}
 	}
-	return next
+	// Numbers are the weaker link. But if a node has begun new logs, the end of its old ones may have been rejected.
+	if byNumber.Node == bySeqno.Node && byNumber.Archived.After(bySeqno.Archived) {
+		return byNumber
+	}
+	return cmp.Or(bySeqno, byNumber, apart)
+}
+
+// gainsFrom reports whether an archive has transactions after the end of the route, or shows that there were none until a
+// later time.
+func (r *Route) gainsFrom(l Logs) bool {
+	end := l.End()
+	switch {
+	case l.Time.IsZero() && l.From == l.To:
+		return false
+	case !l.overlaps(r.end) && end.Seqno > 0 && end.Seqno <= r.end.Seqno: // its numbers may be others
+		return l.continues(r.end) && end.GTID == r.end.GTID && end.Seqno == r.end.Seqno && l.Time.After(r.Until)
+	}
+	return cmp.Or(compareApplied(end, r.end), l.Time.Compare(r.Until)) > 0
 }
 
 // compareStarts orders archives by their first transactions.

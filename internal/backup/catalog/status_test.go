@@ -20,7 +20,7 @@ func TestAlarms(t *testing.T) {
 		{"failed copy", "2full 2.5db3=backup 3db1:0-300", []string{"the newest backup failed, on db3"}},
 		{"failed first backup", "2.5db3=backup", []string{"the newest backup failed, on db3"}},
 		{"good backup after a failed one", "2db3=backup 2.2full! 3full", nil},
-		{"failed replay", "2full 2.5inc- 3inc", []string{"from 2full to 2.5inc- failed: detail"}},
+		{"failed replay", "2full 2.5inc- 3inc", []string{"from 2full to 2.5inc- failed: a, 5%2C"}},
 		{"good replay after a failed one", "2full 2.5inc- 3inc+", nil},
 		{"one node without logs", "2full 2.99db2=logs 3db1:0-300", []string{"db2 archives no binary logs: problem logs"}},
 		{"one node cannot archive", "2full 2.99db2=archive 3db1:0-300", []string{"db2 archives no binary logs: problem archive"}},

@@ -44,6 +44,9 @@ func Join(ctx context.Context, s Store, c catalog.Catalog, base catalog.Backup, 
 	}
 }
 
+// maxDrift is how many numbers two nodes may drift apart at one start of their servers.
+const maxDrift = 100
+
 // joiner is one attempt to follow a route.
 type joiner struct {
 	store   Store
@@ -51,7 +54,8 @@ type joiner struct {
 	base    catalog.Backup
 	target  catalog.Target
 
-	sources []*source // all that were opened
+	sources []*source            // all that were opened
+	recent  []binlog.Transaction // the last DDL that was written since a transaction with a seqno
 	output  output
 	result  Result
 }
@@ -105,68 +109,12 @@ func (j *joiner) copySegment(ctx context.Context, segment catalog.Segment, isLas
 		}
 		next.source.take()
 		if at.GTID.Seqno = next.position.Number; next.Seqno > 0 {
-			at.Last = next.position
+			at.Last, j.recent = next.position, nil
+		} else if next.IsDDL {
+			j.recent = append(j.recent[max(0, len(j.recent)-maxDrift):], next.Transaction)
 		}
 		j.result.add(next, next.source != main)
 	}
-}
-
-// candidate is the next transaction of a source.
-type candidate struct {
-	binlog.Transaction
-	source   *source          // nil: there is none
-	position catalog.Position // in the numbers of the main source
-	// checkedUpTo is the highest of these numbers that the logs of another node reach.
-	checkedUpTo uint64
-}
-
-// findNext returns the transaction after a cursor. If main lacks numbers there, it is the first one that another node has
-// in their place. to is the end of the segment.
-func (j *joiner) findNext(ctx context.Context, main *source, at, to catalog.Cursor) (candidate, error) {
-	t, ok, err := main.peek(ctx)
-	own := candidate{Transaction: t, source: main, position: t.Position()}
-	if !ok {
-		own = candidate{position: catalog.Position{Number: main.logs.End().GTID.Seqno + 1}}
-	}
-	if err != nil || own.position.Number <= at.GTID.Seqno+1 || at.GTID.Seqno >= to.Limit(at.Last) && !to.IsAfter(own.position, at.Last) {
-		return own, err
-	}
-	best := own
-	for _, l := range j.catalog.OtherLogs(main.logs.Node, at) {
-		other, err := j.borrow(ctx, l, at, own)
-		if err != nil {
-			return best, err
-		}
-		checkedUpTo := max(best.checkedUpTo, other.checkedUpTo)
-		if other.source != nil && other.position.Number < best.position.Number {
-			best = other
-		}
-		best.checkedUpTo = checkedUpTo
-	}
-	return best, nil
-}
-
-// borrow returns the transaction after a cursor in the logs of another node, if it comes before own, the next one of the
-// main source. Where the nodes begin to count differently, the other logs have a transaction of the main source in the
-// place of a hole.
-func (j *joiner) borrow(ctx context.Context, l catalog.Logs, at catalog.Cursor, own candidate) (candidate, error) {
-	s, err := j.open(ctx, l, l.Locate(at))
-	if err != nil {
-		return candidate{}, err
-	}
-	number, err := s.seek(ctx, l.Locate(at))
-	t, ok, peekError := s.peek(ctx)
-	if err == nil && ok && t.IsSameDDL(j.result.Last) {
-		s.take()
-		number = t.GTID.Seqno
-		t, ok, peekError = s.peek(ctx)
-	}
-	c := candidate{checkedUpTo: at.GTID.Seqno + max(l.End().GTID.Seqno, number) - number}
-	isKnown := t.IsSameDDL(own.Transaction) || t.Seqno > 0 && (t.Seqno <= at.Last.Seqno || own.Seqno > 0 && t.Seqno >= own.Seqno)
-	if ok && !isKnown {
-		c.Transaction, c.source, c.position = t, s, catalog.Position{Number: at.GTID.Seqno + t.GTID.Seqno - number, Seqno: t.Seqno}
-	}
-	return c, cmp.Or(err, peekError)
 }
 
 // isTooLate reports whether a transaction is of the time of the target, or later. A client can set the time of

@@ -137,11 +137,11 @@ func TestJoin(t *testing.T) {
 		{"stopped server has more than the running one", []archive{{"db2 5:108", "^3 4 5"}, {"db1", "^3 4 5 6d"}}, newest, "5 6d", nil},
 
 		{"failed statements", []archive{{"db2", "^4 5 8 9"}, {"db1", "^4 5 8 9"}}, newest, "5 8 9", []string{"2 GTIDs are in no binary log, as is usual"}},
-		{"to a failed statement", []archive{{"db2", "^4 5 8 9"}, {"db1", "^4 5 8 9"}}, upTo(6), "5", []string{"1 GTIDs", "stopping before 1-1-8"}},
-		{"hole in the only log", []archive{{"db1", "^4 5 7"}}, newest, "5 7", []string{"WARNING: 1 GTIDs"}},
+		{"to a failed statement", []archive{{"db2", "^4 5 8 9"}, {"db1", "^4 5 8 9"}}, upTo(6), "5", []string{"1 GTID is", "stopping before 1-1-8"}},
+		{"hole in the only log", []archive{{"db1", "^4 5 7"}}, newest, "5 7", []string{"WARNING: 1 GTID is"}},
 		{"statements without sql_log_bin", []archive{{"db2", "^4 5 6d 7"}, {"db1", "^4 5 8"}}, newest, "5 6d 7 8", []string{"took 2 transactions from the binary logs of db2"}},
 		{"the same as the last statement", []archive{{"db2 6:106", "^3 4 5 6d"}, {"db1 6:107", "^3 4 5"}}, newest, "5 6d", []string{"took 1"}},
-		{"the same in the only log", []archive{{"db1 6:106", "^3 4 5"}}, newest, "5", []string{"WARNING: 1 GTIDs"}},
+		{"the same in the only log", []archive{{"db1 6:106", "^3 4 5"}}, newest, "5", []string{"WARNING: 1 GTID is"}},
 		{"holes in two logs", []archive{{"db3", "^3 4 5 7 8"}, {"db2", "^3 4 6 8"}, {"db1", "^3 4 8"}}, newest, "5 6 7 8", []string{"of db2", "of db3"}},
 		{"changes of a sequence under other numbers", []archive{{"db2", "^4 5 6s 8"}, {"db1", "^4 5 7s 8"}}, newest, "5 6s 7s 8", []string{"took 1"}},
 
@@ -149,7 +149,7 @@ func TestJoin(t *testing.T) {
 		{"other numbers than the logs before", []archive{{"db1", "^3 4 5 6d 7 8d"}, {"db2", "^8 9d 10:107 11d 12:109"}}, newest, "5 6d 7 11d 12:109", nil},
 		{"other numbers than the later backup", []archive{{"db2", "^3 4 5d 6 7d 8d 9:111"}}, backup, "5d 6 7d", nil},
 		{"other numbers in the logs that fill a hole", []archive{{"db2", "^5 6:104 7:105 8d 9:107 10:108"}, {"db1", "^3 4 5 8 9"}}, newest, "5 8d 9:107 8 9", []string{"took 2"}},
-		{"the numbers drift apart at a hole", []archive{{"db2", "^3 4 5 6:109 7:110"}, {"db1", "^3 4 5 7:109 8:110"}}, newest, "5 7:109 8:110", []string{"1 GTIDs"}},
+		{"the numbers drift apart at a hole", []archive{{"db2", "^3 4 5 6:109 7:110"}, {"db1", "^3 4 5 7:109 8:110"}}, newest, "5 7:109 8:110", []string{"1 GTID is"}},
 		{"the target has the numbers of this node", []archive{{"db1", "^3 4 5 6 7d"}, {"db2", "^0 1:104 2:105 3:106 4d 5:108 6:109"}}, upTo(6), "5 6", []string{"1-1-7"}},
 		{"the target is before the backup in these numbers", []archive{{"db2", "^3 4:101 5:102 6:103 7:104 8:105"}}, catalog.Target{To: upTo(5).To, Node: "db2"}, "choose an older backup", nil},
 

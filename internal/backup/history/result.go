@@ -73,15 +73,15 @@ func (r Result) Notes() []string {
 		notes = append(notes, "note: an earlier release has archived some of these binary logs without Galera's position, so they are joined by their GTIDs")
 	}
 	for _, node := range slices.Sorted(maps.Keys(r.borrowed)) {
-		notes = append(notes, fmt.Sprintf("took %d transactions from the binary logs of %s, because those of another node lack them", r.borrowed[node], node))
+		notes = append(notes, fmt.Sprintf("took %s from the binary logs of %s, because those of another node have a hole there", catalog.FormatCount(r.borrowed[node], "transaction"), node))
 	}
 	if r.holes > 0 {
-		notes = append(notes, fmt.Sprintf("%d GTIDs are in no binary log, as is usual after failed statements", r.holes))
+		notes = append(notes, describeHoles(r.holes)+", as is usual after failed statements")
 	}
 	if r.unchecked > 0 {
-		notes = append(notes, fmt.Sprintf("WARNING: %d GTIDs are in no binary log, and the store has the logs of only one node for that time. "+
+		notes = append(notes, "WARNING: "+describeHoles(r.unchecked)+", and the store has the logs of only one node for that time. "+
 			"This is usual after failed statements, but the restored data lack what that node wrote with sql_log_bin=0; "+
-			"to be sure, first run on another node: holdfast-backup logs", r.unchecked))
+			"to be sure, first run on another node: holdfast-backup logs")
 	}
 	for _, g := range r.gaps {
 		notes = append(notes, fmt.Sprintf("WARNING: the restored data lack the transactions in a gap after %s (%s)", catalog.FormatTime(g.Since), g.Cause))
@@ -90,4 +90,12 @@ func (r Result) Notes() []string {
 		notes = append(notes, "stopping before "+r.next)
 	}
 	return notes
+}
+
+// describeHoles returns the begin of a sentence about missing numbers.
+func describeHoles(n uint64) string {
+	if n == 1 {
+		return "1 GTID is in no binary log"
+	}
+	return fmt.Sprintf("%d GTIDs are in no binary log", n)
 }

@@ -36,6 +36,8 @@ type source struct {
 	names   []string // of the files that are not read yet
 	reader  *binlog.Reader
 	started time.Time // of the server, until check was called
+	// hasRestarted is true if the server has started since read.Last, so that its numbers may have drifted.
+	hasRestarted bool
 
 	read catalog.Cursor     // after the transactions that were taken
 	head binlog.Transaction // the next one; zero: it is not read yet
@@ -128,7 +130,7 @@ func (s *source) nextFile(ctx context.Context) error {
 		return err
 	}
 	if s.reader.IsFirst {
-		s.started = s.reader.Created
+		s.started, s.hasRestarted = s.reader.Created, true
 	}
 	if s.reader.From.Seqno <= s.read.GTID.Seqno {
 		return nil
@@ -175,7 +177,7 @@ func (s *source) peek(ctx context.Context) (binlog.Transaction, bool, error) {
 // take moves past the transaction that peek has returned.
 func (s *source) take() {
 	if s.read.GTID = s.head.GTID; s.head.Seqno > 0 {
-		s.read.Last = s.head.Position()
+		s.read.Last, s.hasRestarted = s.head.Position(), false
 	}
 	s.head = binlog.Transaction{}
 }

@@ -136,9 +136,9 @@ func (h Maker) requireNoFloatingIP(ctx context.Context) error {
 // formatList returns names for a message and a tag, which must stay short.
 func formatList(names []string) string {
 	const limit = 20
-	text := strings.Join(names[:min(limit, len(names))], "; ")
+	text := strings.Join(names[:min(limit, len(names))], ", ")
 	if len(names) > limit {
-		text += fmt.Sprintf("; and %d more", len(names)-limit)
+		text += fmt.Sprintf(", and %d more", len(names)-limit)
 	}
 	return binlog.Printable(text)
 }

@@ -59,7 +59,7 @@ func (h Player) Load(ctx context.Context, chain []catalog.Backup, logs history.R
 	if err != nil || len(logs.Files) == 0 {
 		return s, err
 	}
-	h.Printf("replaying %d transactions, up to %s", logs.Count, logs.Last)
+	h.Printf("replaying %s, up to %s", catalog.FormatCount(logs.Count, "transaction"), logs.Last)
 	err = s.Replay(ctx, logs.Files, func(done int) {
 		if done < len(logs.Files) {
 			h.Printf("replaying: %d %% are done", 100*done/len(logs.Files))

@@ -99,9 +99,12 @@ func (l *Log) Add(kind byte, content string) *Log {
 }
 
 // Begin appends the first event of the transaction with this number.
-func (l *Log) Begin(number uint64, isDDL bool) *Log {
+func (l *Log) Begin(number uint64, isDDL bool) *Log { return l.BeginAt(Time(number), number, isDDL) }
+
+// BeginAt is Begin with the time of the transaction.
+func (l *Log) BeginAt(at time.Time, number uint64, isDDL bool) *Log {
 	flags := uint64(0)
-	if l.now = Time(number); isDDL {
+	if l.now = at; isDDL {
 		flags = 1
 	}
 	return l.Add(gtid, Number(number, 8)+Number(1, 4)+Number(flags, 7))
