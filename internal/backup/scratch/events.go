@@ -19,8 +19,8 @@ import (
 // such event the status SLAVESIDE_DISABLED, so a session executes the statement.
 type eventStatement struct {
 	offset        int64
-	format, query []byte // events of the binary log; the query is not compressed
-	invoker       string // user@host of the session that has sent the statement; "" if it does not matter
+	format, query []byte          // events of the binary log; the query is not compressed
+	variables     map[byte][]byte // the status variables of the query, by their code
 }
 
 // eventPattern finds these statements, also in the versioned comments of a dump. It also matches some
@@ -59,7 +59,7 @@ func parseEventStatement(format, query []byte, offset int64) (*eventStatement, e
 	if !eventPattern.Match(text) {
 		return nil, nil
 	}
-	return &eventStatement{offset: offset, format: format, query: query, invoker: findInvoker(query[variablesField:variablesEnd])}, nil
+	return &eventStatement{offset: offset, format: format, query: query, variables: parseVariables(query[variablesField:variablesEnd])}, nil
 }
 
 // uncompress returns the text of a compressed query. The first byte tells how many bytes its size has.
@@ -71,45 +71,56 @@ func uncompress(data []byte) ([]byte, error) {
 	return io.ReadAll(text)
 }
 
-// findInvoker returns user@host from the status variables of a query event; "" if they have none. Each
-// variable is a code, and a value whose size depends on the code.
-func findInvoker(variables []byte) string {
-	const timeZone, catalog, invoker, collations = 5, 6, 11, 131
-	fixedSizes := map[byte]int{0: 4, 1: 8, 3: 4, 4: 6, 7: 2, 8: 2, 9: 8, 10: 4, 128: 3, 129: 8}
-	for len(variables) > 1 {
-		code, value := variables[0], variables[1:]
-		size, isKnown := fixedSizes[code]
-		switch count := int(value[0]); {
-		case code == timeZone, code == catalog:
+// The codes of some status variables.
+const charsetsCode, timeZoneCode, catalogCode, invokerCode, collationsCode = 4, 5, 6, 11, 131
+
+// parseVariables returns the status variables of a query event, up to the first unknown one. Each is a code,
+// and a value whose size depends on the code. The invoker is returned as user@host.
+func parseVariables(data []byte) map[byte][]byte {
+	variables := map[byte][]byte{}
+	fixedSizes := map[byte]int{0: 4, 1: 8, 3: 4, charsetsCode: 6, 7: 2, 8: 2, 9: 8, 10: 4, 128: 3, 129: 8}
+	for len(data) > 1 {
+		code, value := data[0], data[1:]
+		size, count := fixedSizes[code], int(value[0])
+		switch {
+		case code == timeZoneCode, code == catalogCode:
 			size = 1 + count
-		case code == collations:
+		case code == collationsCode:
 			size = 1 + 4*count
-		case code == invoker && len(value) > 1+count:
-			user, host := value[1:1+count], value[2+count:]
-			return string(user) + "@" + string(host[:min(int(value[1+count]), len(host))])
-		case !isKnown:
-			return ""
+		case code == invokerCode && len(value) > 1+count:
+			size = 2 + count + int(value[1+count])
 		}
-		variables = value[min(size, len(value)):]
+		if size == 0 || size > len(value) {
+			break
+		}
+		if variables[code], data = value[:size], value[size:]; code == invokerCode {
+			variables[code] = fmt.Appendf(nil, "%s@%s", value[1:1+count], value[2+count:size])
+		}
 	}
-	return ""
+	return variables
 }
 
 // applyEventStatement executes a statement with the time and the settings that it had.
 func (p player) applyEventStatement(ctx context.Context, e *eventStatement) error {
 	binlog := func(event []byte) string { return "BINLOG '" + base64.StdEncoding.EncodeToString(event) + "'" }
-	originator := fmt.Sprintf("SET GLOBAL server_id = %d", binary.LittleEndian.Uint32(e.query[serverField:]))
-	if err := p.execute(ctx, originator, binlog(e.format)); err != nil {
+	// The server records its ID with an event. Of the settings of a query, BINLOG ignores the character sets.
+	settings := []string{fmt.Sprintf("SET GLOBAL server_id = %d", binary.LittleEndian.Uint32(e.query[serverField:])), binlog(e.format)}
+	if ids := e.variables[charsetsCode]; ids != nil { // of collations, which character_set_client does not always accept
+		settings = append(settings, fmt.Sprintf("SET collation_connection = %d", binary.LittleEndian.Uint16(ids)),
+			fmt.Sprintf("SET character_set_client = @@character_set_connection, collation_connection = %d", binary.LittleEndian.Uint16(ids[2:])))
+	}
+	if err := p.execute(ctx, settings...); err != nil {
 		return err
 	}
 	refusal := p.execute(ctx, binlog(e.query))
 	if err := p.execute(ctx, server.SessionSetup, "SET SESSION timestamp = DEFAULT"); err != nil {
 		return err
 	}
-	if refusal != nil || e.invoker == "" {
+	invoker := string(e.variables[invokerCode])
+	if refusal != nil || invoker == "" {
 		return p.explain(refusal, e.offset)
 	}
 	// ALTER EVENT makes the user of the session the definer.
-	_, err := p.session.ExecContext(ctx, "UPDATE mysql.event SET definer = ?, created = created, modified = modified WHERE definer = ?", e.invoker, loginUser+"@localhost")
+	_, err := p.session.ExecContext(ctx, "UPDATE mysql.event SET definer = ?, created = created, modified = modified WHERE definer = ?", invoker, loginUser+"@localhost")
 	return err
 }

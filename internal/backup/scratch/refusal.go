@@ -55,24 +55,32 @@ func (p player) installPlugin(ctx context.Context, refused *StatementError) bool
 	return err == nil && p.execute(ctx, "INSTALL SONAME "+server.QuoteText(library)) == nil
 }
 
-// skipRemoteRows repeats a transaction that has failed at a table such as a FEDERATED one, without the rows
-// of these tables, which belong to another server. It returns refused if the transaction has failed at
-// something else. The filter also skips DDL, so it is set for this transaction only.
-func (p player) skipRemoteRows(ctx context.Context, r relay, refused *StatementError) error {
-	var tables sql.NullString
-	err := p.session.QueryRowContext(ctx, "SELECT GROUP_CONCAT(TABLE_SCHEMA, '.', TABLE_NAME) FROM information_schema.TABLES WHERE NOT "+hasLocalRows).Scan(&tables)
+// repeatSealed repeats a transaction that has failed because the server is sealed, with a setting under which
+// it stays inside. It returns refused if the transaction has failed for another reason. Each setting would
+// change other statements, so it applies to this transaction only.
+func (p player) repeatSealed(ctx context.Context, r relay, refused *StatementError) error {
+	var remote sql.NullString
+	err := p.session.QueryRowContext(ctx, "SELECT GROUP_CONCAT(TABLE_SCHEMA, '.', TABLE_NAME) FROM information_schema.TABLES WHERE NOT "+hasLocalRows).Scan(&remote)
 	if err != nil {
 		return err
 	}
-	if !slices.ContainsFunc(strings.Split(tables.String, ","), func(table string) bool { return strings.Contains(refused.Message, " event on table "+table+";") }) {
+	const cannotCreateTable = 1005
+	var set, reset string
+	switch {
+	case slices.ContainsFunc(strings.Split(remote.String, ","), func(table string) bool { return strings.Contains(refused.Message, " event on table "+table+";") }):
+		// The rows belong to another server.
+		set, reset = "holdfast.replicate_ignore_table = "+server.QuoteText(remote.String), "holdfast.replicate_ignore_table = ''"
+	case refused.code == cannotCreateTable:
+		// The directory of a partition; see rebuildMovedTables. Only this mode is not taken from the log.
+		set, reset = "sql_mode = 'NO_DIR_IN_CREATE'", "sql_mode = DEFAULT"
+	default:
 		return refused
 	}
 	if next := slices.IndexFunc(r.starts, func(s start) bool { return s.inLog > refused.Offset }); next >= 0 {
 		r.size = r.starts[next].inRelay
 	}
-	const filter = "SET GLOBAL holdfast.replicate_ignore_table = "
-	if err := p.execute(ctx, filter+server.QuoteText(tables.String)); err != nil {
+	if err := p.execute(ctx, "SET GLOBAL "+set); err != nil {
 		return err
 	}
-	return cmp.Or(p.runThread(ctx, r), p.execute(ctx, filter+"''"))
+	return cmp.Or(p.runThread(ctx, r), p.execute(ctx, "SET GLOBAL "+reset))
 }

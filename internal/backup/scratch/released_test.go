@@ -1,7 +1,9 @@
 package scratch
 
 import (
+	_ "embed"
 	"os"
+	"path/filepath"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -9,9 +11,12 @@ import (
 	"holdfast/internal/backup/server"
 )
 
+//go:embed testdata/released/81911b5d/holdfast-backup.json
+var releasedManifest []byte
+
 func TestReleasedManifest(t *testing.T) {
 	dir := t.TempDir() // readManifest deletes the file
-	if err := os.CopyFS(dir, os.DirFS("testdata/released/81911b5d")); err != nil {
+	if err := os.WriteFile(filepath.Join(dir, server.ManifestFile), releasedManifest, 0o600); err != nil {
 		t.Fatal(err)
 	}
 	want := server.Manifest{

@@ -38,6 +38,9 @@ func (e *StatementError) Error() string {
 // only its own roles.
 func (s *Server) Replay(ctx context.Context, files []string, onFile func(done int)) error {
 	err := s.replay(ctx, files, onFile)
+	if err == nil {
+		err = s.rebuildMovedTables(ctx)
+	}
 	if refused := (*StatementError)(nil); err == nil || errors.As(err, &refused) {
 		return err
 	}
@@ -176,7 +179,7 @@ func (p player) applyRelay(ctx context.Context, r relay) error {
 			if p.installPlugin(ctx, refused) {
 				continue
 			}
-			if err = p.skipRemoteRows(ctx, r, refused); err == nil && refused.Offset < r.starts[len(r.starts)-1].inLog {
+			if err = p.repeatSealed(ctx, r, refused); err == nil && refused.Offset < r.starts[len(r.starts)-1].inLog {
 				continue
 			}
 		}

@@ -30,7 +30,8 @@ func TestReplay(t *testing.T) {
 			CREATE EVENT shop.dropped ON SCHEDULE EVERY 1 DAY DO SELECT 1; DROP EVENT shop.dropped;
 			SET GLOBAL log_bin_compress = ON, log_bin_compress_min_len = 10;
 			CREATE EVENT shop.compressed ON SCHEDULE EVERY 1 DAY DO SELECT 'ü'; INSERT INTO shop.t VALUES (2, REPEAT('x', 1000));
-			SET GLOBAL log_bin_compress = OFF;`)
+			SET GLOBAL log_bin_compress = OFF; SET NAMES latin1, time_zone = '-03:00'; USE shop;
+			CREATE EVENT latin ON SCHEDULE AT '2037-01-01 12:00' DO SELECT 'ü';`)
 		query(t, admin, "SET time_zone = '+09:00', sql_mode = 'ANSI_QUOTES'; ALTER EVENT shop.e RENAME TO shop.\"re named\";")
 		s.compare(t, s.replay(t), "SELECT * FROM mysql.event ORDER BY name;", "SHOW EVENTS FROM shop;", "SELECT id, MD5(v) FROM shop.t;")
 	})
@@ -97,6 +98,7 @@ func TestReplay(t *testing.T) {
 				t.Errorf("%s: %v", name, err)
 			}
 		}
+		query(t, restored.Client, "DROP TABLE IF EXISTS shop.twice;")
 		err = restored.Replay(t.Context(), []string{files[0], files[0]}, func(int) {
 			check(t, restored.process.Process.Signal(syscall.SIGKILL))
 			<-restored.gone

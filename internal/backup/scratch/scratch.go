@@ -8,7 +8,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -155,29 +154,6 @@ func (s *Server) waitForLogin(ctx context.Context) error {
 // endError returns why the process has ended.
 func (s *Server) endError(ctx context.Context) error {
 	return program.Error(ctx, "mariadbd", cmp.Or(s.result, errors.New("ended")), errorLines(s.log.Tail.String()))
-}
-
-// rebuildMovedTables rebuilds the tables of InnoDB that had a DATA DIRECTORY. Their files are in datadir,
-// but InnoDB still has a flag for them, with which a server crashes at ALTER TABLE ... FORCE. A damaged
-// table stays as it is: Check reports it, and the other tables can be restored.
-func (s *Server) rebuildMovedTables(ctx context.Context) error {
-	const hasDataDirectory = "FLAG & 64"
-	rows, err := s.QueryLong(ctx, "SELECT DISTINCT QUOTED_NAME FROM "+server.InnoDBTables+" WHERE "+hasDataDirectory+
-		" AND NAME NOT REGEXP BINARY '/(#sql|FTS_[0-9a-f]{16}_)';")
-	if err != nil {
-		return err
-	}
-	for _, table := range slices.Concat(rows...) {
-		_, err := s.QueryLong(ctx, "SET SESSION foreign_key_checks = 0, check_constraint_checks = 0, sql_mode = 'ALLOW_INVALID_DATES';"+
-			" ALTER TABLE "+table+" FORCE, ALGORITHM = COPY;")
-		if err == nil {
-			continue
-		}
-		if checked, _ := s.QueryLong(ctx, "CHECK TABLE "+table+";"); checkProblem(checked) == "" {
-			return fmt.Errorf("rebuild the table %s without its DATA DIRECTORY: %w", table, err)
-		}
-	}
-	return nil
 }
 
 // errorLines returns the lines that the server marks as errors.

@@ -64,7 +64,9 @@ func TestLivePaths(t *testing.T) {
 	s.backUpChanges(t)
 	s.Query(t, "INSERT INTO shop.remote VALUES (1); INSERT INTO shop.remote VALUES (2); DROP TABLE shop.remote")
 	create("replayed")
-	s.Query(t, "ALTER TABLE shop.`i-full` FORCE; ALTER TABLE shop.`p-full` TRUNCATE PARTITION a; ALTER TABLE shop.`p-incremental` ADD n INT, FORCE")
+	s.Query(t, "ALTER TABLE shop.`i-full` FORCE; ALTER TABLE shop.`p-full` TRUNCATE PARTITION a; ALTER TABLE shop.`p-incremental` ADD n INT, FORCE;"+
+		" CREATE TABLE shop.copied LIKE shop.`p-replayed`; ALTER TABLE shop.copied FORCE, ALGORITHM = COPY;"+
+		" CREATE TABLE shop.p (id INT PRIMARY KEY) PARTITION BY HASH(id) (PARTITION a DATA DIRECTORY = '"+tables+"'); ALTER TABLE shop.p FORCE, ALGORITHM = COPY")
 	rows := "SHOW TABLES FROM shop; SELECT * FROM shop.target; SELECT COUNT(*), SUM(CRC32(v)) FROM " + strings.Join(names, "; SELECT COUNT(*), SUM(CRC32(v)) FROM ") + ";"
 	want, logs := query(t, s.client, rows), s.logs(t)
 
@@ -103,7 +105,10 @@ func TestLivePaths(t *testing.T) {
 	s.Configure(t, "datadir = "+restored.datadir, "innodb_undo_tablespaces = 3", "wsrep_on = OFF")
 	s.Restart(t)
 	for _, name := range names {
-		s.Query(t, "ALTER TABLE "+name+" FORCE")
+		s.Query(t, "ALTER TABLE "+name+" FORCE; ALTER TABLE "+name+" FORCE, ALGORITHM = COPY")
+	}
+	if _, err := os.Stat(tables); err == nil {
+		t.Errorf("a server with the restored files has created %s", tables)
 	}
 	if got := query(t, s.client, rows); got != want {
 		t.Errorf("a server with the restored files has:\n%s\nwant:\n%s", got, want)

@@ -92,7 +92,7 @@ func (s *source) logs(t *testing.T) []string {
 	t.Helper()
 	_, err := s.client.Query(t.Context(), "FLUSH LOCAL BINARY LOGS;")
 	check(t, err)
-	files, err := filepath.Glob(filepath.Join(filepath.Dir(s.firstLog), "holdfast.0*"))
+	files, err := filepath.Glob(filepath.Join(filepath.Dir(s.firstLog), "holdfast.*[0-9]"))
 	check(t, err)
 	return files[slices.Index(files, s.firstLog) : len(files)-1]
 }

@@ -75,10 +75,17 @@ const positionQuery = "SELECT 'position', VARIABLE_VALUE, @@gtid_binlog_pos FROM
 
 // InnoDBTables is a derived table with the ID and FLAG of each table, partition and full-text index of
 // InnoDB. NAME is InnoDB's name for it, and QUOTED_NAME is `database`.`table`.
-const InnoDBTables = "(SELECT " + fullName + ` AS QUOTED_NAME, NAME, TABLE_ID, FLAG FROM (SELECT NAME, TABLE_ID, FLAG,
-	CONVERT(CONVERT(CAST(SUBSTRING_INDEX(NAME, '/', 1) AS BINARY) USING filename) USING utf8mb4) COLLATE utf8mb4_bin AS TABLE_SCHEMA,
-	CONVERT(CONVERT(CAST(SUBSTRING_INDEX(SUBSTRING_INDEX(NAME, '/', -1), '#', 1) AS BINARY) USING filename) USING utf8mb4) COLLATE utf8mb4_bin AS TABLE_NAME
-	FROM information_schema.INNODB_SYS_TABLES) AS decoded) AS innodb_tables`
+var InnoDBTables = "(SELECT " + NameOfFile("NAME") + " AS QUOTED_NAME, NAME, TABLE_ID, FLAG FROM information_schema.INNODB_SYS_TABLES) AS innodb_tables"
+
+// NameOfFile returns an expression for `database`.`table`. path is an expression for the path of a file of
+// the table or of one of its partitions, in datadir and without an extension.
+func NameOfFile(path string) string {
+	decode := func(name string) string {
+		return "CONVERT(CONVERT(CAST(" + name + " AS BINARY) USING filename) USING utf8mb4) COLLATE utf8mb4_bin"
+	}
+	return strings.NewReplacer("TABLE_SCHEMA", decode("SUBSTRING_INDEX("+path+", '/', 1)"),
+		"TABLE_NAME", decode("SUBSTRING_INDEX(SUBSTRING_INDEX("+path+", '/', -1), '#', 1)")).Replace(fullName)
+}
 
 // identityQuery returns a query for a checksum of the IDs of each table. kind is the first field of its rows.
 func identityQuery(kind, condition string) string {

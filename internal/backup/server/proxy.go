@@ -1,7 +1,9 @@
 package server
 
 import (
+	"bytes"
 	"context"
+	"encoding/binary"
 	"fmt"
 	"io"
 	"net"
@@ -45,7 +47,7 @@ func (c Client) shieldFromLimits(ctx context.Context) (options []string, stop fu
 			go forward(ctx, client, socket)
 		}
 	}()
-	return []string{"--socket=" + path, "--skip-ssl"}, func() { _, _ = listener.Close(), os.RemoveAll(directory) }, nil
+	return []string{"--socket=" + path, "--skip-ssl", "--skip-ssl-verify-server-cert"}, func() { _, _ = listener.Close(), os.RemoveAll(directory) }, nil
 }
 
 // forward connects a client to the server until one of them ends. The client reports a lost connection.
@@ -69,34 +71,55 @@ func forward(ctx context.Context, client net.Conn, socket string) {
 // logIn passes on the packets of a login, in which server and client take turns, and then sets up the session.
 func logIn(client, server io.ReadWriter) error {
 	const ok, query = 0, 3 // the first byte of an answer, and of a command
-	for {
-		answer, err := copyPacket(client, server)
+	for isGreeting := true; ; isGreeting = false {
+		answer, err := readPacket(server)
 		if err != nil {
 			return err
 		}
-		if len(answer) > 0 && answer[0] == ok {
+		if isGreeting {
+			hideTLS(answer[headerSize:])
+		}
+		if _, err := client.Write(answer); err != nil {
+			return err
+		}
+		if len(answer) > headerSize && answer[headerSize] == ok {
 			break
 		}
-		if _, err := copyPacket(server, client); err != nil {
+		request, err := readPacket(client)
+		if err != nil {
+			return err
+		}
+		if _, err := server.Write(request); err != nil {
 			return err
 		}
 	}
-	const size = 1 + len(SessionSetup)
-	if _, err := server.Write(append([]byte{byte(size & 0xff), byte(size >> 8), 0, 0, query}, SessionSetup...)); err != nil {
+	header := binary.LittleEndian.AppendUint32(nil, uint32(1+len(SessionSetup)))
+	if _, err := server.Write(append(append(header, query), SessionSetup...)); err != nil {
 		return err
 	}
-	_, err := copyPacket(io.Discard, server)
+	_, err := readPacket(server)
 	return err
 }
 
-// copyPacket copies one packet of MariaDB's protocol, and returns its content.
-func copyPacket(to io.Writer, from io.Reader) ([]byte, error) {
-	from = io.TeeReader(from, to)
-	var header [4]byte
-	if _, err := io.ReadFull(from, header[:]); err != nil {
+// hideTLS removes TLS from the capabilities in the greeting of a server. mariadb-backup 11.8 uses TLS also
+// on a socket, and also with --skip-ssl.
+func hideTLS(greeting []byte) {
+	const afterVersion, canTLS = 14, 0x08 // the second byte of the capabilities
+	if _, rest, _ := bytes.Cut(greeting, []byte{0}); len(rest) > afterVersion {
+		rest[afterVersion] &^= canTLS
+	}
+}
+
+// headerSize is the size of the header of a packet: three bytes for the size of the rest, and a number.
+const headerSize = 4
+
+// readPacket returns a packet of MariaDB's protocol, with its header.
+func readPacket(from io.Reader) ([]byte, error) {
+	packet := make([]byte, headerSize)
+	if _, err := io.ReadFull(from, packet); err != nil {
 		return nil, err
 	}
-	content := make([]byte, int(header[0])|int(header[1])<<8|int(header[2])<<16)
-	_, err := io.ReadFull(from, content)
-	return content, err
+	packet = append(packet, make([]byte, binary.LittleEndian.Uint32(packet)&0xffffff)...)
+	_, err := io.ReadFull(from, packet[headerSize:])
+	return packet, err
 }
