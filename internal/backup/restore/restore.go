@@ -19,6 +19,7 @@ import (
 	"holdfast/internal/backup/node"
 	"holdfast/internal/backup/replay"
 	"holdfast/internal/backup/scratch"
+	"holdfast/internal/backup/transfer"
 )
 
 // Restorer restores data on a node.
@@ -150,6 +151,11 @@ func (h Restorer) load(ctx context.Context, s source, directory string) (*scratc
 	restored, err := player.Load(ctx, s.chain, logs, directory)
 	if failure := (*replay.Failure)(nil); errors.As(err, &failure) {
 		err = fmt.Errorf("%w; the last safe point is: --backup %s --before %s; a later backup may have the later data", err, s.backup().ID, failure.Transaction.GTID.On(failure.Node, h.Node))
+	}
+	if err == nil && logs.Count > 0 {
+		if err := transfer.AdvanceSequences(ctx, restored.Client, h.Printf); err != nil {
+			return nil, logs.Last, cmp.Or(err, restored.Stop())
+		}
 	}
 	return restored, logs.Last, err
 }

@@ -59,10 +59,7 @@ func (h Restorer) restoreObjects(ctx context.Context, r transfer.Request, p Poin
 		if err != nil {
 			return err
 		}
-		if err = transfer.AdvanceSequences(ctx, copied.Client, h.Printf); err == nil {
-			err = writer.Transfer(ctx, copied.Client, r)
-		}
-		if err := cmp.Or(err, copied.Stop()); err != nil {
+		if err := cmp.Or(writer.Transfer(ctx, copied.Client, r), copied.Stop()); err != nil {
 			return err
 		}
 		h.Printf("restored %s: %s; the last transaction is %s", r, s, last)
