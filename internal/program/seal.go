@@ -25,15 +25,19 @@ type Seal struct {
 	HasNetwork bool
 }
 
-// systemPaths are what every sealed program can read. /usr is not listed as a whole, because a datadir
+// systemPaths returns what every sealed program can read. /usr is not listed as a whole, because a datadir
 // can be in /usr/local.
-var systemPaths = []string{
-	"/bin", "/sbin", "/lib", "/lib64", "/usr/bin", "/usr/sbin", "/usr/lib", "/usr/lib64", "/usr/libexec", "/usr/share", "/usr/local/lib",
-	"/etc/ld.so.cache", "/etc/passwd", "/etc/group", "/etc/nsswitch.conf", "/dev/null", "/dev/zero", "/dev/random", "/dev/urandom",
+func systemPaths() []string {
+	return []string{
+		"/bin", "/sbin", "/lib", "/lib64", "/usr/bin", "/usr/sbin", "/usr/lib", "/usr/lib64", "/usr/libexec", "/usr/share", "/usr/local/lib",
+		"/etc/ld.so.cache", "/etc/passwd", "/etc/group", "/etc/nsswitch.conf", "/dev/null", "/dev/zero", "/dev/random", "/dev/urandom",
+	}
 }
 
-// networkPaths are what a program needs to connect to a name with TLS.
-var networkPaths = []string{"/etc/hosts", "/etc/resolv.conf", "/etc/ssl/certs"}
+// networkPaths returns what a program needs to connect to a name with TLS.
+func networkPaths() []string {
+	return []string{"/etc/hosts", "/etc/resolv.conf", "/etc/ssl/certs"}
+}
 
 // Start starts the command that Prepare has returned for a program. The channel gets its result when it
 // ends, and is then closed.
@@ -88,9 +92,9 @@ func onDisposableThread(f func()) {
 // enter moves the calling thread into the seal. program is the path of the program, and starter that of the
 // one that is executed first, such as nice.
 func (s Seal) enter(program, starter string) error {
-	flags, readable := unix.CLONE_NEWNS|unix.CLONE_NEWNET, slices.Concat(systemPaths, s.Readable, []string{program, starter})
+	flags, readable := unix.CLONE_NEWNS|unix.CLONE_NEWNET, slices.Concat(systemPaths(), s.Readable, []string{program, starter})
 	if s.HasNetwork {
-		flags, readable = unix.CLONE_NEWNS, append(readable, networkPaths...)
+		flags, readable = unix.CLONE_NEWNS, append(readable, networkPaths()...)
 	}
 	if err := unix.Unshare(flags); err != nil {
 		return os.NewSyscallError("unshare", err)

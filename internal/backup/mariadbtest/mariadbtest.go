@@ -104,7 +104,9 @@ func (s *Server) Restart(t testing.TB) {
 	}
 	s.process, s.ended = process, ended
 	go func() {
-		<-result // the log has the cause
+		if err := <-result; err != nil {
+			fmt.Fprintln(os.Stderr, "mariadbd:", err) // the log has the cause
+		}
 		close(ended)
 	}()
 	for deadline := time.After(startLimit); ; {

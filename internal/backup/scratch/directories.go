@@ -22,7 +22,7 @@ func (s *Server) rebuildMovedTables(ctx context.Context) error {
 		return err
 	}
 	const hasDataDirectory = "FLAG & 64"
-	query := "SELECT DISTINCT QUOTED_NAME FROM " + server.InnoDBTables + " WHERE " + hasDataDirectory + " AND NAME NOT REGEXP BINARY '/(#sql|FTS_[0-9a-f]{16}_)';"
+	query := "SELECT DISTINCT QUOTED_NAME FROM " + server.InnoDBTables() + " WHERE " + hasDataDirectory + " AND NAME NOT REGEXP BINARY '/(#sql|FTS_[0-9a-f]{16}_)';"
 	for _, path := range partitioned {
 		query += "SELECT " + server.NameOfFile(server.QuoteText(path)) + ";"
 	}

@@ -2,6 +2,7 @@ package scratch
 
 import (
 	"bytes"
+	"cmp"
 	"compress/zlib"
 	"context"
 	"encoding/base64"
@@ -116,11 +117,11 @@ func (p player) applyEventStatement(ctx context.Context, e *eventStatement) erro
 	if err := p.execute(ctx, server.SessionSetup, "SET SESSION timestamp = DEFAULT"); err != nil {
 		return err
 	}
-	invoker := string(e.variables[invokerCode])
-	if refusal != nil || invoker == "" {
+	if refusal != nil {
 		return p.explain(refusal, e.offset)
 	}
-	// ALTER EVENT makes the user of the session the definer.
+	// ALTER EVENT makes the user of the session the definer, and ours does not last.
+	invoker := cmp.Or(string(e.variables[invokerCode]), "root@localhost")
 	_, err := p.session.ExecContext(ctx, "UPDATE mysql.event SET definer = ?, created = created, modified = modified WHERE definer = ?", invoker, loginUser+"@localhost")
 	return err
 }

@@ -86,15 +86,17 @@ func (s *Server) replay(ctx context.Context, files []string, onFile func(done in
 			onFile(i + 1)
 		}
 	}
-	return cmp.Or(err, p.execute(ctx, "SET GLOBAL gtid_slave_pos = @position"), p.execute(ctx, adoptRoles...), p.execute(ctx, loginStatements...))
+	return cmp.Or(err, p.execute(ctx, "SET GLOBAL gtid_slave_pos = @position"), p.execute(ctx, adoptRoles()...), p.execute(ctx, loginStatements()...))
 }
 
-// adoptRoles make root the admin of each new role that has none, and that no user could therefore grant. A
+// adoptRoles returns statements that make root the admin of each new role that has none, and that no user could therefore grant. A
 // node that applies CREATE ROLE for another node logs it without the user.
-var adoptRoles = []string{
-	"REPLACE INTO mysql.roles_mapping SELECT g.Host, g.User, m.Role, 'Y' FROM mysql.roles_mapping AS m, mysql.global_priv AS g" +
-		" WHERE m.Host = '' AND m.User = '' AND g.Host = 'localhost' AND g.User = 'root'",
-	"DELETE FROM mysql.roles_mapping WHERE Host = '' AND User = ''",
+func adoptRoles() []string {
+	return []string{
+		"REPLACE INTO mysql.roles_mapping SELECT g.Host, g.User, m.Role, 'Y' FROM mysql.roles_mapping AS m, mysql.global_priv AS g" +
+			" WHERE m.Host = '' AND m.User = '' AND g.Host = 'localhost' AND g.User = 'root'",
+		"DELETE FROM mysql.roles_mapping WHERE Host = '' AND User = ''",
+	}
 }
 
 // execute runs statements until one fails.

@@ -38,33 +38,37 @@ const ownPrefix = "holdfast-scratch-"
 // loginUser has all privileges and no password.
 const loginUser = "holdfast-scratch"
 
-// loginStatements create an account that is not in the data. With --skip-grant-tables none would be
+// loginStatements returns what creates an account that is not in the data. With --skip-grant-tables none would be
 // needed, but the server would refuse all statements on accounts and events.
-var loginStatements = []string{
-	"REPLACE INTO mysql.global_priv VALUES ('localhost', '" + loginUser + `', '{"access": 18446744073709551615}')`,
-	"FLUSH PRIVILEGES",
-	"DELETE FROM mysql.global_priv WHERE Host = 'localhost' AND User = '" + loginUser + "'",
+func loginStatements() []string {
+	return []string{
+		"REPLACE INTO mysql.global_priv VALUES ('localhost', '" + loginUser + `', '{"access": 18446744073709551615}')`,
+		"FLUSH PRIVILEGES",
+		"DELETE FROM mysql.global_priv WHERE Host = 'localhost' AND User = '" + loginUser + "'",
+	}
 }
 
 // loginFile has loginStatements. Only the scratch server sees it.
 const loginFile = "/etc/holdfast-scratch.sql"
 
-// fixedOptions take precedence over those of the source.
-var fixedOptions = []string{
-	// Relative paths, because the kernel limits the length of the path of a socket.
-	"--socket=" + ownPrefix + "socket", "--pid-file=" + ownPrefix + "pid", "--init-file=" + loginFile,
-	"--skip-networking", "--skip-log-bin", "--wsrep-on=OFF", "--event-scheduler=OFF", "--performance-schema=OFF",
-	// The server ignores DATA DIRECTORY and INDEX DIRECTORY, and creates all tables in datadir.
-	"--skip-symbolic-links",
-	"--innodb-buffer-pool-size=256M", "--innodb-buffer-pool-dump-at-shutdown=OFF", "--innodb-flush-log-at-trx-commit=0",
-	"--max-allowed-packet=1G", "--plugin-maturity=unknown",
-	"--skip-slave-start", "--relay-log=" + relayBase, "--relay-log-index=" + relayBase, "--replicate-same-server-id",
-	// By default, the replication thread replaces a table that exists, which would hide a wrong replay.
-	"--slave-ddl-exec-mode=STRICT",
-	// The source has accepted each statement, maybe with other settings in its session.
-	"--system-versioning-alter-history=KEEP", "--innodb-strict-mode=OFF", "--skip-strict-password-validation",
-	// The data can list these plugins, but not their settings.
-	"--loose-simple-password-check=OFF", "--loose-cracklib-password-check=OFF", "--loose-password-reuse-check=OFF", "--loose-sql-error-log=OFF",
+// fixedOptions returns the options that take precedence over those of the source.
+func fixedOptions() []string {
+	return []string{
+		// Relative paths, because the kernel limits the length of the path of a socket.
+		"--socket=" + ownPrefix + "socket", "--pid-file=" + ownPrefix + "pid", "--init-file=" + loginFile,
+		"--skip-networking", "--skip-log-bin", "--wsrep-on=OFF", "--event-scheduler=OFF", "--performance-schema=OFF",
+		// The server ignores DATA DIRECTORY and INDEX DIRECTORY, and creates all tables in datadir.
+		"--skip-symbolic-links",
+		"--innodb-buffer-pool-size=256M", "--innodb-buffer-pool-dump-at-shutdown=OFF", "--innodb-flush-log-at-trx-commit=0",
+		"--max-allowed-packet=1G", "--plugin-maturity=unknown",
+		"--skip-slave-start", "--relay-log=" + relayBase, "--relay-log-index=" + relayBase, "--replicate-same-server-id",
+		// By default, the replication thread replaces a table that exists, which would hide a wrong replay.
+		"--slave-ddl-exec-mode=STRICT",
+		// The source has accepted each statement, maybe with other settings in its session.
+		"--system-versioning-alter-history=KEEP", "--innodb-strict-mode=OFF", "--skip-strict-password-validation",
+		// The data can list these plugins, but not their settings.
+		"--loose-simple-password-check=OFF", "--loose-cracklib-password-check=OFF", "--loose-password-reuse-check=OFF", "--loose-sql-error-log=OFF",
+	}
 }
 
 // shutdownLimit is how long the scratch server may take to stop.
@@ -89,7 +93,7 @@ func Start(ctx context.Context, r program.Runner, datadir string) (*Server, erro
 	if err != nil {
 		return nil, err
 	}
-	seal.Files[loginFile] = []byte(strings.Join(loginStatements, ";\n") + ";\n")
+	seal.Files[loginFile] = []byte(strings.Join(loginStatements(), ";\n") + ";\n")
 	// The login has no password, so only root and the user of the server may reach the socket.
 	if err := errors.Join(os.Chmod(datadir, 0o700), server.ChownToServer(datadir)); err != nil {
 		return nil, err
@@ -98,7 +102,7 @@ func Start(ctx context.Context, r program.Runner, datadir string) (*Server, erro
 	// starts, and would then keep the lock of this node.
 	p := program.Program{Account: account, Dir: datadir, Stop: syscall.SIGKILL, Seal: seal, Env: []string{"TZ=:" + localZone}, Command: append([]string{
 		"mariadbd", "--defaults-file=" + filepath.Join(datadir, server.OptionFile), "--datadir=" + datadir, "--tmpdir=" + datadir,
-	}, fixedOptions...)}
+	}, fixedOptions()...)}
 	s := &Server{datadir: datadir, process: r.Prepare(ctx, p), log: &program.LineWriter{}}
 	if s.directory, err = os.Open(datadir); err != nil {
 		return nil, err

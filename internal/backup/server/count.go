@@ -73,9 +73,11 @@ func (r *rowCounter) close() {
 // positionQuery returns the position of the server.
 const positionQuery = "SELECT 'position', VARIABLE_VALUE, @@gtid_binlog_pos FROM information_schema.GLOBAL_STATUS WHERE VARIABLE_NAME = 'WSREP_LAST_COMMITTED';\n"
 
-// InnoDBTables is a derived table with the ID and FLAG of each table, partition and full-text index of
+// InnoDBTables returns a derived table with the ID and FLAG of each table, partition and full-text index of
 // InnoDB. NAME is InnoDB's name for it, and QUOTED_NAME is `database`.`table`.
-var InnoDBTables = "(SELECT " + NameOfFile("NAME") + " AS QUOTED_NAME, NAME, TABLE_ID, FLAG FROM information_schema.INNODB_SYS_TABLES) AS innodb_tables"
+func InnoDBTables() string {
+	return "(SELECT " + NameOfFile("NAME") + " AS QUOTED_NAME, NAME, TABLE_ID, FLAG FROM information_schema.INNODB_SYS_TABLES) AS innodb_tables"
+}
 
 // NameOfFile returns an expression for `database`.`table`. path is an expression for the path of a file of
 // the table or of one of its partitions, in datadir and without an extension.
@@ -89,7 +91,7 @@ func NameOfFile(path string) string {
 
 // identityQuery returns a query for a checksum of the IDs of each table. kind is the first field of its rows.
 func identityQuery(kind, condition string) string {
-	return "SELECT '" + kind + "', QUOTED_NAME, SUM(CRC32(CONCAT(NAME, ' ', TABLE_ID))) FROM " + InnoDBTables + " WHERE " + condition + " GROUP BY QUOTED_NAME;\n"
+	return "SELECT '" + kind + "', QUOTED_NAME, SUM(CRC32(CONCAT(NAME, ' ', TABLE_ID))) FROM " + InnoDBTables() + " WHERE " + condition + " GROUP BY QUOTED_NAME;\n"
 }
 
 // readSchema reads the tables, which must be done while DDL is blocked. It does not wait. The queries

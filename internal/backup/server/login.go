@@ -84,7 +84,7 @@ func quoteOption(value string) string {
 
 // memoryFiles has the files of memoryFile by their content. They stay open, because a command line may be
 // used at any later time.
-var memoryFiles sync.Map
+var memoryFiles sync.Map //nolint:gochecknoglobals // the files belong to the process
 
 // memoryFile returns the path of a file with this content, which only this user can read and which ends
 // with this program. So a password is neither on a command line nor on a disk.
