@@ -35,7 +35,7 @@ func (g *Generator) alterTable() []string {
 		return g.createTable()
 	}
 	i := g.random.IntN(len(g.tables))
-	table, column, other := g.tables[i], quote(pick(g, oddNames[:4]...)), g.newTableName()
+	table, column, other := g.tables[i], quote(pick(g, oddNames()[:4]...)), g.newTableName()
 	return pick(g,
 		sql("ALTER TABLE %s ADD IF NOT EXISTS %s %s", table, column, pick(g, "INT DEFAULT 7 FIRST", "DATETIME DEFAULT NOW()",
 			"TIMESTAMP NULL DEFAULT '2027-01-01 12:00'", "BIGINT AS (n + 1) STORED", "TEXT AS (UPPER(s)) VIRTUAL", "INT DEFAULT 1 INVISIBLE")),
@@ -91,7 +91,7 @@ func (g *Generator) changePartitions() []string {
 
 // objectName returns one of few names, so that objects are replaced and dropped, too.
 func (g *Generator) objectName(kind string) string {
-	return quote(kind + " " + pick(g, oddNames[2:5]...))
+	return quote(kind + " " + pick(g, oddNames()[2:5]...))
 }
 
 // changeView creates, replaces or drops a view.
@@ -104,13 +104,14 @@ func (g *Generator) changeView() []string {
 	)()
 }
 
-// changeTrigger creates or drops a trigger. A replay must not run it once more.
+// changeTrigger creates or drops a trigger. A replay must not run it once more. The table is in
+// backquotes, as the server writes it when a restore renames the table.
 func (g *Generator) changeTrigger() []string {
 	name := g.objectName("trigger")
 	return append(sql("DROP TRIGGER IF EXISTS %s", name)(), pick(g,
-		sql("CREATE TRIGGER %s BEFORE UPDATE ON orders FOR EACH ROW SET NEW.note = CONCAT(RAND(), ' größe')", name),
-		sql("CREATE TRIGGER %s AFTER INSERT ON orders FOR EACH ROW PRECEDES ordered BEGIN /* first */ CALL note(NEW.id); END", name),
-		sql("CREATE TRIGGER %s AFTER DELETE ON hashed FOR EACH ROW INSERT INTO audit (what) VALUES (OLD.s)", name),
+		sql("CREATE TRIGGER %s BEFORE UPDATE ON `orders` FOR EACH ROW SET NEW.note = CONCAT(RAND(), ' größe')", name),
+		sql("CREATE TRIGGER %s AFTER INSERT ON `orders` FOR EACH ROW PRECEDES ordered BEGIN /* first */ CALL note(NEW.id); END", name),
+		sql("CREATE TRIGGER %s AFTER DELETE ON `hashed` FOR EACH ROW INSERT INTO audit (what) VALUES (OLD.s)", name),
 		sql("DO 0"),
 	)()...)
 }
@@ -153,8 +154,9 @@ func (g *Generator) changeAccount() []string {
 	role, n := AccountPrefix+pick(g, "reader", "writer"), g.random.IntN(100)
 	create := []string{fmt.Sprintf("CREATE USER IF NOT EXISTS %s IDENTIFIED BY 'secret %d'", user, n), "CREATE ROLE IF NOT EXISTS " + role}
 	return append(create, pick(g,
-		sql("GRANT %s TO %s", pick(g, "SELECT, INSERT ON "+Shop+".*", "UPDATE (name) ON customers", "DELETE ON orders", "PROCESS ON *.*",
-			"EXECUTE ON PROCEDURE note"), pick(g, user, role)),
+		sql("GRANT %s TO %s", pick(g, "SELECT, INSERT ON "+Shop+".*", "UPDATE (name) ON customers", "DELETE ON orders", "PROCESS ON *.*"), pick(g, user, role)),
+		// At its next start, MariaDB loses the privileges for routines of a user whose name is not ASCII.
+		sql("GRANT EXECUTE ON PROCEDURE note TO %s", role),
 		func() []string {
 			return []string{"GRANT " + role + " TO " + user, "SET DEFAULT ROLE " + role + " FOR " + user}
 		},

@@ -67,13 +67,15 @@ func pick[T any](g *Generator, choices ...T) T { return choices[g.random.IntN(le
 // quote returns a name for statements.
 func quote(name string) string { return "`" + strings.ReplaceAll(name, "`", "``") + "`" }
 
-// oddNames need quotes, or an encoding in the name of a file.
-var oddNames = []string{"plain", "with space", "dot.ted", "back`quote", "it's", `back\slash`, "semi;colon", "größe", "表", "select", "per%cent", "sl/ash", "-- dash"}
+// oddNames returns names that need quotes, or an encoding in the name of a file.
+func oddNames() []string {
+	return []string{"plain", "with space", "dot.ted", "back`quote", "it's", `back\slash`, "semi;colon", "größe", "表", "select", "per%cent", "sl/ash", "-- dash"}
+}
 
 // newTableName returns a qualified name that was not used before.
 func (g *Generator) newTableName() string {
 	g.names++
-	return quote(pick(g, Shop, Odd)) + "." + quote(fmt.Sprint(pick(g, oddNames...), g.names))
+	return quote(pick(g, Shop, Odd)) + "." + quote(fmt.Sprint(pick(g, oddNames()...), g.names))
 }
 
 // text returns an expression for a text or NULL.

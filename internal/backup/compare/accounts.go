@@ -19,12 +19,6 @@ SELECT 'routine', Host, User, Db, Routine_name, Routine_type, Proc_priv FROM mys
 	(SELECT 1 FROM mysql.proc AS p WHERE p.db = g.Db AND p.name = g.Routine_name AND p.definer = CONCAT(g.User, '@', g.Host));
 `
 
-// packageAccounts are the users that the packages of MariaDB maintain on each node.
-var packageAccounts = []string{"mariadb.sys", "debian-sys-maint"}
-
-// saltedPlugins store another hash each time that a statement sets the same password.
-var saltedPlugins = []string{"parsec", "caching_sha2_password"}
-
 // readAccounts adds the users and roles to definitions.
 func readAccounts(ctx context.Context, c server.Client, definitions map[object]reading) error {
 	rows, err := c.QueryLong(ctx, accountsQuery)
@@ -34,7 +28,7 @@ func readAccounts(ctx context.Context, c server.Client, definitions map[object]r
 	digests := map[object][]string{}
 	for _, row := range rows {
 		host, user := row[1], row[2]
-		if slices.Contains(packageAccounts, user) {
+		if user == "mariadb.sys" || user == "debian-sys-maint" { // the packages maintain them on each node
 			continue
 		}
 		if row[0] == "global" {
@@ -103,7 +97,7 @@ func withoutLocalProperties(text string) string {
 	alternatives, _ := account["auth_or"].([]any)
 	for _, method := range append(slices.Clone(alternatives), account) {
 		method, _ := method.(map[string]any)
-		if plugin, _ := method["plugin"].(string); slices.Contains(saltedPlugins, plugin) {
+		if plugin := method["plugin"]; plugin == "parsec" || plugin == "caching_sha2_password" { // with a random salt
 			delete(method, "authentication_string")
 		}
 	}

@@ -68,7 +68,7 @@ func startPeer(t *testing.T, first *mariadbtest.Server) *mariadbtest.Server {
 	check(t, err)
 	t.Cleanup(func() {
 		_ = process.Process.Signal(os.Kill) // it may have ended
-		<-ended
+		t.Logf("the second node has ended: %v", <-ended)
 	})
 	for begin := time.Now(); ; time.Sleep(100 * time.Millisecond) {
 		if state, _ := peer.Try("SHOW STATUS LIKE 'wsrep_local_state_comment'"); strings.HasSuffix(state, "Synced") {
