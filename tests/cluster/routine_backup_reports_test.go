@@ -3,7 +3,9 @@
 package cluster
 
 import (
+	"fmt"
 	"slices"
+	"strconv"
 	"testing"
 
 	"holdfast/tests/lab"
@@ -44,7 +46,8 @@ func testBackupReports(t *testing.T, f *fixture) {
 		b.write(t, b.node, "CREATE TABLE shop.secret (id INT PRIMARY KEY); INSERT INTO shop.secret VALUES (1)")
 		b.backUp(t, keyFile, replayed)
 		b.checkHealthy(t, "note: .*"+keyFile)
-		b.checkExit(t, b.node, 1, "mv "+keyFile+" /root; trap 'mv /root/keys "+keyFile+"' EXIT; holdfast-backup restore files /srv/files", keyFile)
+		b.checkExit(t, b.node, 1, "mv "+keyFile+" /root; trap 'mv /root/keys "+keyFile+"' EXIT; holdfast-backup restore files /srv/files",
+			"the key file "+keyFile+" cannot be read")
 		b.run(t, b.node, "test", "!", "-e", "/srv/files")
 	})
 }
@@ -81,11 +84,15 @@ func (b backupNode) testFailedReplay(t *testing.T) {
 // testReplaySettings limits how often the logs are replayed, and how many rows are compared.
 func (b backupNode) testReplaySettings(t *testing.T) {
 	b.write(t, b.node, `CREATE TABLE shop.large (id INT PRIMARY KEY, content BLOB);
-		INSERT INTO shop.large SELECT seq, RANDOM_BYTES(1000) FROM shop.seq_1_to_5000`)
+		INSERT INTO shop.large SELECT seq, RANDOM_BYTES(1000) FROM shop.seq_1_to_5000; ANALYZE TABLE shop.large`)
 	defer b.runSQL(t, b.node, "DROP TABLE shop.large")
 	func() {
 		defer b.changeSetting(t, "REPLAY_COMPARE_MB=2")()
-		b.backUp(t, replayed+".*the rows of \\d+ of \\d+ tables")
+		tables, err := strconv.Atoi(b.runSQL(t, b.node, "SELECT COUNT(*) FROM information_schema.TABLES WHERE TABLE_SCHEMA IN ('app', 'chaos', 'shop', 'holdfast')"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		b.backUp(t, fmt.Sprintf("%s.*the rows of %d of %d tables", replayed, tables-1, tables))
 		// The comparison leaves the large table out.
 		b.runSQL(t, b.node, "SET wsrep_on=0; UPDATE shop.large SET content = '' WHERE id = 1")
 		b.backUp(t, replayed)
@@ -126,7 +133,7 @@ func (b backupNode) testLocalTables(t *testing.T) {
 		CREATE TABLE shop.in_aria (id INT PRIMARY KEY) ENGINE=Aria; INSERT INTO shop.in_aria VALUES (1)`)
 	good := b.backUp(t, "in_myisam", "in_aria", replayed)
 	b.checkHealthy(t, "note: .*in_myisam", "note: .*in_aria")
-	b.succeed(t, "restore table shop.in_myisam --as copy", "only.* "+b.node+"|"+b.node+" only")
+	b.succeed(t, "restore table shop.in_myisam --as copy", `filled on this node \(`+b.node+`\) only`)
 
 	b.runSQL(t, b.node, "INSERT INTO shop.in_myisam SELECT seq FROM shop.seq_1_to_5000; FLUSH LOCAL TABLES")
 	b.run(t, b.node, "truncate", "--size=1000", "/var/lib/mysql/shop/in_myisam.MYD")
