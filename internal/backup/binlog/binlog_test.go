@@ -157,6 +157,19 @@ func TestDescribeTransaction(t *testing.T) {
 	}
 }
 
+func TestDescribeRefusal(t *testing.T) {
+	t.Parallel()
+	for message, want := range map[string]string{
+		"Duplicate entry 'ann's@example.com' for key 'mail'":  "Duplicate entry '...' for key 'mail'",
+		"Incorrect integer value: 'x' for column `a`.`b`.`c`": "Incorrect integer value: '...' for column `a`.`b`.`c`",
+		"Table 'shop.t' doesn't exist":                        "Table 'shop.t' doesn't exist",
+	} {
+		if got := DescribeRefusal(message); got != want {
+			t.Errorf("%s, want %s", got, want)
+		}
+	}
+}
+
 func TestNormalize(t *testing.T) {
 	t.Parallel()
 	if !strings.Contains(Normalize("DROP  TABLE `app`.`u`"), Normalize("drop table app.u")) {

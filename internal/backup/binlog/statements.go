@@ -21,7 +21,7 @@ type StatementReader struct {
 	current Statement // its transaction, and a statement whose changes of rows follow
 }
 
-// ReadEvent calls found if the event completes a statement.
+// ReadEvent calls Found if the event completes a statement.
 func (r *StatementReader) ReadEvent(e Event) {
 	switch e.kind {
 	case gtidEvent:
@@ -52,7 +52,9 @@ func Normalize(text string) string {
 // a statement that changes rows.
 var ( //nolint:gochecknoglobals // constants
 	password = regexp.MustCompile(`(?i)\b(IDENTIFIED|PASSWORD)\b.*'.*|\b(IDENTIFIED|PASSWORD)\b.*".*`)
-	literal  = regexp.MustCompile(`'([^'\\]|\\.|'')*'|"([^"\\]|\\.|"")*"`)
+	// value is a value from a row, or a part of the statement, in an error of the server.
+	value   = regexp.MustCompile(`\b(entry|value:?|near) '.*?'( for | at line |$)`)
+	literal = regexp.MustCompile(`'([^'\\]|\\.|'')*'|"([^"\\]|\\.|"")*"`)
 )
 
 // Shorten returns a text with at most this many characters, and a mark if it had more.
@@ -89,4 +91,9 @@ func DescribeTransaction(ctx context.Context, path string, offset int64) (Transa
 		return true
 	})
 	return reader.current.Transaction, cmp.Or(Shorten(strings.Join(texts, "; "), limit), "a change of rows"), err
+}
+
+// DescribeRefusal returns the error with which a server has refused a transaction, without the values that it quotes.
+func DescribeRefusal(message string) string {
+	return Shorten(value.ReplaceAllString(Printable(message), "$1 '...'$2"), 300)
 }

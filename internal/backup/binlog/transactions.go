@@ -39,9 +39,9 @@ func (t Transaction) Position() catalog.Position {
 	return catalog.Position{Number: t.GTID.Seqno, Seqno: t.Seqno}
 }
 
-// IsSameDDL reports whether two transactions, of any logs, are the same DDL statement at the same time.
-func (t Transaction) IsSameDDL(other Transaction) bool {
-	return t.IsDDL && other.IsDDL && t.digest == other.digest && t.Time.Equal(other.Time)
+// IsSame reports whether two transactions, of any logs, have the same seqno, or are the same DDL statement at the same time.
+func (t Transaction) IsSame(other Transaction) bool {
+	return t.Seqno > 0 && t.Seqno == other.Seqno || t.IsDDL && other.IsDDL && t.digest == other.digest && t.Time.Equal(other.Time)
 }
 
 // Reader reads the transactions of one GTID domain from a binary log.

@@ -55,8 +55,8 @@ type Backup struct {
 	Proof  Proof
 	Replay Replay
 
-	snapshots []string // ids in the repository: the copy, then its proofs and replays
-	wasProven bool     // by any of its proofs
+	snapshots   []string  // ids in the repository: the copy, then its proofs and replays
+	firstProven time.Time // by any of its proofs; zero: never
 }
 
 // Proof is the result of a restore into a scratch server.
@@ -97,7 +97,10 @@ func (b Backup) Cursor() Cursor {
 	if b.GTID.IsZero() {
 		return Cursor{}
 	}
-	return Cursor{GTID: b.GTID, Last: cmp.Or(b.Last, Position{Number: b.GTID.Seqno, Seqno: b.Seqno}), Seqno: b.Seqno}
+	if b.Last.Seqno == 0 {
+		return Cursor{GTID: b.GTID, Last: Position{Number: b.GTID.Seqno, Seqno: b.Seqno}, Seqno: b.Seqno, exactOn: b.Node}
+	}
+	return Cursor{GTID: b.GTID, Last: b.Last, Seqno: b.Seqno}
 }
 
 // Snapshot returns the id of the copy in the repository.
@@ -180,7 +183,9 @@ func (b *Backup) addResult(s Snapshot) {
 		if !p.Time.Before(b.Proof.Time) {
 			b.Proof = p
 		}
-		b.wasProven = b.wasProven || p.Problem == ""
+		if p.Problem == "" && (b.firstProven.IsZero() || p.Time.Before(b.firstProven)) {
+			b.firstProven = p.Time
+		}
 		return
 	}
 	r := readReplay(s)

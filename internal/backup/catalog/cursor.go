@@ -40,6 +40,9 @@ type Cursor struct {
 	GTID  GTID     // the last transaction before the point
 	Last  Position // the last one with a seqno, in the same logs
 	Seqno int64    // the server had applied all transactions up to this one, also those that it has not logged; 0: unknown
+
+	unlogged uint64 // how many of the last numbers are not in the logs; the cluster may use them again
+	exactOn  string // if Last is only an estimate, the node in whose logs GTID is exact
 }
 
 // hasSeqno reports whether the cursor is more than a number.

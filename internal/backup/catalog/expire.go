@@ -43,7 +43,7 @@ func (c Catalog) Expired(p Policy, now time.Time) []string {
 			expired = append(expired, l.Snapshot)
 		}
 	}
-	return append(expired, c.expiredFaults(begin)...)
+	return append(expired, c.expiredFaults(begin, kept)...)
 }
 
 // isRecentlyRejected reports whether a backup that was proven has been unusable for a short time only,
@@ -52,7 +52,7 @@ func (c Catalog) Expired(p Policy, now time.Time) []string {
 func (c Catalog) isRecentlyRejected(b Backup, since time.Time) bool {
 	chain, _ := c.Chain(b) // nothing can repair a chain that lacks a backup
 	return slices.ContainsFunc(chain, func(part Backup) bool {
-		return part.wasProven && part.Proof.Problem != "" && part.Proof.Time.After(since)
+		return !part.firstProven.IsZero() && part.Proof.Problem != "" && part.Proof.Time.After(since)
 	})
 }
 
@@ -97,10 +97,17 @@ func coveringLogs(logs []Logs) []string {
 	type source struct {
 		node, cluster string
 		domain        uint32
+		series        int // a state transfer can change the numbers of a node
 	}
 	sources := map[source][]Logs{}
+	newest, series := map[source]Logs{}, map[source]int{}
 	for _, l := range logs {
-		key := source{l.Node, l.Cluster, l.To.Domain}
+		node := source{node: l.Node, cluster: l.Cluster, domain: l.To.Domain}
+		if last := newest[node].End(); last.hasSeqno() && !l.overlaps(last) {
+			series[node]++
+		}
+		key := node
+		newest[node], key.series = l, series[node]
 		sources[key] = append(sources[key], l)
 	}
 	var covering []string

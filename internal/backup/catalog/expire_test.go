@@ -117,3 +117,24 @@ func TestExpiredFaults(t *testing.T) {
 		t.Errorf("expired %v, want the old faults that were repeated", expired)
 	}
 }
+
+// TestGapOutlivesRetention: no number is missing in the first gap, so only its fault shows it.
+func TestGapOutlivesRetention(t *testing.T) {
+	t.Parallel()
+	c := store(t, "1full 2db1:0-150 2.4db1=logs 2.5db1=logs 3db1:150-400 4db1=logs")
+	if expired := c.Expired(daily(), day(30)); !slices.Equal(expired, []string{"s3"}) {
+		t.Errorf("expired %v, want only the first record of the first fault", expired)
+	}
+}
+
+// TestRenumberedLogsCoverNothing: after a state transfer, the node counts from a lower number.
+func TestRenumberedLogsCoverNothing(t *testing.T) {
+	t.Parallel()
+	logs := []Logs{
+		{Snapshot: "before", From: GTID{1, 1, 4}, To: GTID{1, 1, 6}, First: Position{5, 105}, Last: Position{6, 106}},
+		{Snapshot: "after", From: GTID{1, 1, 3}, To: GTID{1, 1, 9}, First: Position{4, 110}, Last: Position{9, 115}},
+	}
+	if covering := coveringLogs(logs); len(covering) != 2 {
+		t.Errorf("keeps %v, want both", covering)
+	}
+}

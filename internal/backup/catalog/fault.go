@@ -98,15 +98,22 @@ func (c Catalog) lastArchived(node string) (last time.Time) {
 	return last
 }
 
-// expiredFaults returns the snapshots of the faults from before a time, except the last one of each kind
-// on each node, and the votes that put an archive in doubt.
-func (c Catalog) expiredFaults(before time.Time) []string {
+// expiredFaults returns the snapshots of the faults from before a time that explain nothing any more. kept are the
+// backups that stay, the oldest first.
+func (c Catalog) expiredFaults(before time.Time, kept []Backup) []string {
 	var expired []string
 	for i, f := range c.Faults {
-		isRepeated := slices.ContainsFunc(c.Faults[i+1:], func(later Fault) bool {
+		j := slices.IndexFunc(c.Faults[i+1:], func(later Fault) bool {
 			return later.Kind == f.Kind && later.Node == f.Node && later.Cluster == f.Cluster && later.snapshot != ""
 		})
-		if isRepeated && f.snapshot != "" && f.Time.Before(before) && !slices.ContainsFunc(c.Logs, func(l Logs) bool { return l.IsBeforeVote(f) }) {
+		if j < 0 || f.snapshot == "" || !f.Time.Before(before) {
+			continue
+		}
+		// The last record of a time without logs can be the only evidence of its gap.
+		endsPause := f.Kind == UnsuitableLogs && len(kept) > 0 && f.Time.After(kept[0].Begun) && slices.ContainsFunc(c.Logs, func(l Logs) bool {
+			return l.Node == f.Node && l.Archived.After(f.Time) && l.Archived.Before(c.Faults[i+1+j].Time)
+		})
+		if !endsPause && !slices.ContainsFunc(c.Logs, func(l Logs) bool { return l.IsBeforeVote(f) }) {
 			expired = append(expired, f.snapshot)
 		}
 	}

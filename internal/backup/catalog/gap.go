@@ -3,8 +3,12 @@ package catalog
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"time"
 )
+
+// archivePause is the longest usual time between two archives of a node.
+const archivePause = 10 * time.Minute
 
 // Gap is a time for which no node has archived binary logs.
 type Gap struct {
@@ -14,6 +18,8 @@ type Gap struct {
 	Cause string    // "": there is no gap
 	// IsRecorded is true if a node has raised an alarm for the cause.
 	IsRecorded bool
+	// MayClose is true if the next archive of another node is due in a few minutes, and will probably fill the gap.
+	MayClose bool
 }
 
 // GapError means that a gap lies between a backup and the target.
@@ -91,6 +97,10 @@ func (c Catalog) findGap(r Route, next Logs) Gap {
 	if isApart && gap.Cause == "" {
 		gap.Cause = fmt.Sprintf("those of %s begin anew after %s, as after a state transfer, or if the server has deleted logs that were not archived", next.Node, next.From)
 	}
+	gap.MayClose = isApart && !gap.IsRecorded && slices.ContainsFunc(c.Logs, func(l Logs) bool {
+		isRecent := next.Archived.Sub(l.Archived) < archivePause && !l.Time.After(r.Until)
+		return l.Node != next.Node && isRecent && l.Archived.Equal(c.lastArchived(l.Node))
+	})
 	// The next logs use numbers again, so the transactions that had them before may have been rejected.
 	if n := len(r.Segments); isApart && n > 0 && next.From.Seqno < r.end.GTID.Seqno {
 		gap.After = r.end.GTID

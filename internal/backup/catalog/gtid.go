@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// GTID is a position in the transactions of the cluster. With wsrep_gtid_mode, a transaction has
-// the same GTID in the binary logs of all nodes.
+// GTID is the name of a transaction in the binary logs of one node. With wsrep_gtid_mode, the nodes
+// usually agree on it; see [Position].
 type GTID struct {
 	Domain, Server uint32
 	Seqno          uint64

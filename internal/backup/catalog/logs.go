@@ -1,6 +1,7 @@
 package catalog
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -31,6 +32,7 @@ type Logs struct {
 func (l Logs) End() Cursor {
 	end := Cursor{GTID: l.To, Last: l.Last, Seqno: l.Applied.Seqno}
 	end.GTID.Seqno = max(l.To.Seqno, l.Applied.Number)
+	end.unlogged = end.GTID.Seqno - l.To.Seqno
 	return end
 }
 
@@ -73,10 +75,17 @@ func (l Logs) continues(c Cursor) bool {
 
 // Locate returns a cursor in the form with which it can be found in the logs.
 func (l Logs) Locate(c Cursor) Cursor {
-	if l.overlaps(c) {
+	if l.overlaps(c) && (c.exactOn == "" || c.exactOn != l.Node) {
 		return c
 	}
+	c.GTID.Seqno = max(c.GTID.Seqno-c.unlogged, min(l.From.Seqno, c.GTID.Seqno))
 	return Cursor{GTID: c.GTID}
+}
+
+// adjoins reports whether the seqnos leave no room for a transaction between a cursor and logs that begin after it.
+func (l Logs) adjoins(c Cursor) bool {
+	next := cmp.Or(l.First, l.Applied)
+	return next.Seqno-int64(next.Number-c.GTID.Seqno) <= max(c.Seqno, c.Last.Seqno+int64(c.GTID.Seqno-c.Last.Number))
 }
 
 // OtherLogs returns, for each node except one, the archive that leads furthest from a cursor. The catalog must be that

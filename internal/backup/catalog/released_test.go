@@ -27,8 +27,8 @@ func TestReleasedSnapshots(t *testing.T) {
 		Backups: []Backup{{
 			ID: "20270102T020000Z-db1", Node: "db1", Begun: time.Unix(1798855200, 0), Time: at(0, 756917487), Size: 123456789,
 			Cluster: cluster, Seqno: 4711, GTID: gtid(4700), LSN: "52345678", ServerStarted: 1798761600, Version: version,
-			Proof:     Proof{Time: at(1, 577513828), Counted: 11, Tables: 12},
-			wasProven: true,
+			Proof:       Proof{Time: at(1, 577513828), Counted: 11, Tables: 12},
+			firstProven: at(1, 577513828),
 			snapshots: []string{
 				"28f390da939c16c71a10a73061b84aef7c7adbcbbb3b29f59d9e8e58fb2bbd7e",
 				"1dc8c5603adad8799535033fbf4365015024a20294161b38f4772782c38000b0",

@@ -21,6 +21,8 @@ type Target struct {
 type Segment struct {
 	Logs     Logs
 	From, To Cursor
+	// IsUnconfirmed is true if only the numbers show that the logs continue what is before them.
+	IsUnconfirmed bool
 }
 
 // Route is how the binary logs in the store lead from a backup to a target.
@@ -28,10 +30,14 @@ type Route struct {
 	Segments []Segment
 	Gaps     []Gap
 	Until    time.Time // the logs have the newest state of this time, apart from the gaps
+	IsOld    bool      // see EarlierRelease
 
 	end  Cursor
 	node string // in whose logs end has its number
 }
+
+// EarlierRelease is the note for a route with the field IsOld.
+const EarlierRelease = "an earlier release has made the backup or archived binary logs without Galera's position in them, so they are joined by their GTIDs"
 
 // ErrNotArchived means that the binary logs in the store end before the target.
 var ErrNotArchived = errors.New("the binary logs in the store end")
@@ -52,6 +58,7 @@ func (c Catalog) Route(b Backup, t Target) (Route, error) {
 		return Route{}, b.TooLateError(to)
 	}
 	r, isReached := c.follow(b, t.To, own)
+	r.IsOld = len(r.Segments) > 0 && b.Last.Seqno == 0 || slices.ContainsFunc(r.Segments, func(s Segment) bool { return !s.Logs.HasPositions })
 	r.Gaps = slices.DeleteFunc(r.Gaps, func(g Gap) bool { return !t.Before.IsZero() && !t.Before.After(g.Since) })
 	switch {
 	case len(r.Gaps) > 0 && !t.SkipGaps:
@@ -172,8 +179,9 @@ func (r *Route) add(l Logs, isNeeded bool) {
 	if !l.continues(r.end) {
 		from = Cursor{GTID: l.From}
 	}
+	isUnconfirmed := l.HasPositions && r.end.hasSeqno() && l.continues(r.end) && !l.overlaps(r.end) && !l.adjoins(r.end)
 	if isNeeded || compareLogged(l.End(), from) != 0 {
-		r.Segments = append(r.Segments, Segment{Logs: l, From: from, To: Cursor{GTID: l.End().GTID}})
+		r.Segments = append(r.Segments, Segment{Logs: l, From: from, To: Cursor{GTID: l.End().GTID}, IsUnconfirmed: isUnconfirmed})
 	}
 	r.end, r.node = l.End(), l.Node
 	if l.Time.After(r.Until) {

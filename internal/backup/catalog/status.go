@@ -42,6 +42,9 @@ func (c Catalog) Status(p Policy, now time.Time) backup.Status {
 		s.Notes = append(s.Notes, "the cluster has no binary logs, so only the backups themselves can be restored; see BINARY LOGS in holdfast-backup(8)")
 		return s
 	}
+	if r, _ := c.Route(base, Target{}); r.IsOld {
+		s.Notes = append(s.Notes, EarlierRelease)
+	}
 	replay := newest.Replay
 	if _, obstacle := c.ReplayBase(newest, p, false); replay.Outcome == "" && obstacle != "" {
 		replay = Replay{Outcome: Skipped, Detail: obstacle}
@@ -63,7 +66,7 @@ func (c Catalog) NeedsLogs(p Policy) bool {
 // backupFailure returns why the last attempt to make a backup has failed; "" if it has led to newest, the
 // newest proven backup.
 func (c Catalog) backupFailure(newest Backup) string {
-	f := c.newestFault(func(f Fault) bool { return f.Kind == FailedBackup && f.Time.After(newest.Proof.Time) })
+	f := c.newestFault(func(f Fault) bool { return f.Kind == FailedBackup && f.Time.After(newest.firstProven) })
 	if last := c.last(); last.Proof.Problem != "" && !f.Time.After(last.Proof.Time) {
 		return fmt.Sprintf("the newest backup failed: %s cannot be used: %s", last.ID, last.Proof.Problem)
 	}
@@ -85,7 +88,7 @@ func (c Catalog) logAlarms(base Backup, now time.Time) []string {
 	}
 	const remedy = "; when all nodes archive their binary logs, make a backup: holdfast-backup run --now"
 	_, err := c.Route(base, Target{})
-	if gap := (GapError{}); errors.As(err, &gap) {
+	if gap := (GapError{}); errors.As(err, &gap) && !gap.MayClose {
 		return append(alarms, fmt.Sprintf("writes after %s cannot be restored, because %s%s", FormatTime(gap.Since), gap.Fact(), remedy))
 	}
 	if base.GTID.IsZero() {

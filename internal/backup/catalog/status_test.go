@@ -28,6 +28,8 @@ func TestAlarms(t *testing.T) {
 		{"removed node", "2full 2.5db2=logs 3db1:0-300", nil},
 		{"only node without logs", "2full 2.9db2:0-290 3db2=logs", []string{"db2 archives no", "have a gap after 1-1-290"}},
 		{"gap", "2full 2.5db2:0-250 3db2:260-300", []string{"have a gap after 1-1-250"}},
+		{"state transfer, and the next archive of another node is due", "2full 2.998db1:0-250 3db2:260-300", nil},
+		{"state transfer, and the other node archives no more", "2full 2.9db1:0-250 3db2:260-300", []string{"have a gap after 1-1-250"}},
 		{"backup after the gap", "2full 2.5db2:0-250 3db2:260-300 3full", nil},
 		{"backup without logs", "2full 2.5full~ 3db2:260-300", []string{"it was made without binary logs"}},
 		{"stopped timers", "2full 2.9db1:0-290", []string{"no later binary logs are archived"}},
@@ -127,5 +129,17 @@ func TestIsNews(t *testing.T) {
 		if got := store(t, test.store).IsNews(Fault{Kind: test.kind, Node: "db1", Time: day(2)}, day(test.started)); got != test.want {
 			t.Errorf("%+v: %v", test, got)
 		}
+	}
+}
+
+// TestVerifyKeepsAlarm: another proof of an old backup says nothing about the failure of a later one.
+func TestVerifyKeepsAlarm(t *testing.T) {
+	t.Parallel()
+	c := Read([]Snapshot{
+		{ID: "1", Time: day(1), Tags: Backup{ID: "a"}.Tags()}, {ID: "2", Time: day(1), Tags: Proof{}.Tags("a")},
+		{ID: "3", Time: day(2), Tags: Fault{Kind: FailedBackup, Time: day(2)}.Tags()}, {ID: "4", Time: day(2.5), Tags: Proof{}.Tags("a")},
+	}, day(3))
+	if alarms := c.Status(daily(), day(2.6)).Alarms; len(alarms) != 1 {
+		t.Errorf("the alarms are %q, want that of the failed backup", alarms)
 	}
 }

@@ -112,7 +112,7 @@ func (r Replacement) Revert() error {
 }
 
 // moveContent moves everything in a directory into another one, which is created with the same
-// owner. It leaves out restoreDirectory and lost+found.
+// owner. It leaves out disk.RestoreDirectory and lost+found.
 func moveContent(from, to string) error {
 	info, err := os.Stat(from)
 	if err != nil {

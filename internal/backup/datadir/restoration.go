@@ -15,6 +15,7 @@ func (k Kind) Effect() string {
 // Kind is what a restore replaces.
 type Kind string
 
+// The kinds of restores. The values are in the saved state, and on the command line.
 const (
 	WholeCluster Kind = "cluster"
 	ThisNode     Kind = "node"
@@ -24,6 +25,7 @@ const (
 // step.
 type Step string
 
+// The steps of a restore, in their order.
 const (
 	Preparing Step = "preparing" // the restored data are incomplete
 	Prepared  Step = "prepared"  // the restored data are complete; the servers may be stopping

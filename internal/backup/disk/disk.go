@@ -3,6 +3,7 @@ package disk
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io/fs"
 	"os"
@@ -20,13 +21,22 @@ import (
 // 70-holdfast-backup.cnf has its name, too.
 const RestoreDirectory = ".holdfast-backup.sst"
 
+// ErrNoRoom is part of the error if a file system is too full.
+var ErrNoRoom = errors.New("make room, or use a larger file system")
+
 // WithSpace runs a function that writes about this many bytes to a file system. It stops the
 // function before the file system is full, because the server may need it, too.
 func WithSpace(ctx context.Context, directory string, need int64, write func(context.Context) error) error {
 	if err := requireSpace(directory, need); err != nil {
 		return err
 	}
-	return WithCheck(ctx, func(context.Context) error { return requireSpace(directory, 0) }, write)
+	return WithCheck(ctx, func(context.Context) error { return requireSpace(directory, 0) }, func(ctx context.Context) error {
+		err := write(ctx)
+		if cause := context.Cause(ctx); err != nil && errors.Is(cause, ErrNoRoom) && !errors.Is(err, ErrNoRoom) {
+			return cause
+		}
+		return err
+	})
 }
 
 // WithCheck runs a function, and meanwhile calls check every second. An error of check ends the context
@@ -57,7 +67,7 @@ func requireSpace(directory string, need int64) error {
 	}
 	need += min(int64(st.Blocks)*st.Bsize/50, 5_000_000_000)
 	if free := int64(st.Bavail) * st.Bsize; free < need {
-		return fmt.Errorf("%s has %s free, but %s are needed; make room, or use a larger file system", directory, FormatBytes(free), FormatBytes(need))
+		return fmt.Errorf("%s has %s free, but %s are needed; %w", directory, FormatBytes(free), FormatBytes(need), ErrNoRoom)
 	}
 	return nil
 }

@@ -2,7 +2,7 @@ package history
 
 import (
 	"context"
-	"slices"
+	"time"
 
 	"holdfast/internal/backup/binlog"
 	"holdfast/internal/backup/catalog"
@@ -11,8 +11,9 @@ import (
 // candidate is the next transaction of a source.
 type candidate struct {
 	binlog.Transaction
-	source   *source          // nil: there is none
-	position catalog.Position // in the numbers of the main source
+	source    *source          // nil: there is none
+	position  catalog.Position // in the numbers of the main source
+	restarted time.Time        // of its source
 	// checkedUpTo is the highest of these numbers that the logs of another node reach.
 	checkedUpTo uint64
 }
@@ -25,7 +26,9 @@ func (j *joiner) findNext(ctx context.Context, main *source, at, to catalog.Curs
 	if !ok {
 		own = candidate{position: catalog.Position{Number: main.logs.End().GTID.Seqno + 1}}
 	}
-	if err != nil || own.position.Number <= at.GTID.Seqno+1 || at.GTID.Seqno >= to.Limit(at.Last) && !to.IsAfter(own.position, at.Last) {
+	hasHole := own.position.Number > at.GTID.Seqno+1 && (at.GTID.Seqno < to.Limit(at.Last) || to.IsAfter(own.position, at.Last))
+	// A server that bootstraps the cluster uses the numbers of its last holes again.
+	if own.restarted = main.restarted; err != nil || !hasHole && (own.restarted.IsZero() || at.Last.Seqno == 0) {
 		return own, err
 	}
 	best := own
@@ -54,20 +57,20 @@ func (j *joiner) borrow(ctx context.Context, l catalog.Logs, at catalog.Cursor, 
 	if err != nil {
 		return candidate{}, err
 	}
-	t, ok, err := s.peek(ctx)
-	for ; ok && slices.ContainsFunc(j.recent, t.IsSameDDL); t, ok, err = s.peek(ctx) { // the other node counts further
-		number = t.GTID.Seqno
-		s.take()
+	skipped, err := s.skip(ctx, j.recent) // if the other node counts further
+	if number = max(number, skipped); err != nil {
+		return candidate{}, err
 	}
+	t, ok, err := s.peek(ctx)
 	if at.Last.Seqno != s.read.Last.Seqno && l.Locate(at) == at && at.Last.Seqno > 0 && (t.Seqno == 0 || own.Seqno == 0) {
 		return candidate{}, err // without the last seqno in both logs, only another seqno can show the order
 	}
-	c := candidate{Transaction: t, source: s, checkedUpTo: at.GTID.Seqno + max(l.End().GTID.Seqno, number) - number}
+	c := candidate{Transaction: t, source: s, restarted: s.restarted, checkedUpTo: at.GTID.Seqno + max(l.End().GTID.Seqno, number) - number}
 	if c.position = (catalog.Position{Number: at.GTID.Seqno + t.GTID.Seqno - number, Seqno: t.Seqno}); !ok || !c.precedes(own) {
 		return candidate{checkedUpTo: c.checkedUpTo}, err
 	}
 	if c.position.Number >= own.position.Number {
-		c.position.Number = at.GTID.Seqno + 1
+		c.position.Number = min(at.GTID.Seqno+1, own.position.Number-1)
 	}
 	return c, nil
 }
@@ -77,11 +80,12 @@ func (j *joiner) borrow(ctx context.Context, l catalog.Logs, at catalog.Cursor, 
 func (c candidate) precedes(own candidate) bool {
 	switch {
 	case own.source == nil:
+		return c.position.Number < own.position.Number || c.Time.Before(own.restarted)
 	case c.Seqno > 0 && own.Seqno > 0:
 		return c.Seqno < own.Seqno
-	case c.IsSameDDL(own.Transaction):
+	case c.IsSame(own.Transaction):
 		return false
-	case (c.source.hasRestarted || own.source.hasRestarted) && !c.Time.Equal(own.Time):
+	case (!c.restarted.IsZero() || !own.restarted.IsZero()) && !c.Time.Equal(own.Time):
 		return c.Time.Before(own.Time)
 	}
 	return c.position.Number < own.position.Number

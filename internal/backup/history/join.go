@@ -28,7 +28,7 @@ func Join(ctx context.Context, s Store, c catalog.Catalog, base catalog.Backup, 
 			return Result{}, err
 		}
 		j := joiner{store: s, catalog: c, base: base, target: target, output: output{directory: directory}, result: WithoutLogs(base, route)}
-		j.result.ignored = ignored
+		j.result.remarks = slices.Clone(ignored)
 		err = j.run(ctx, route.Segments)
 		d, k := defect{}, conflict{}
 		switch {
@@ -47,6 +47,11 @@ func Join(ctx context.Context, s Store, c catalog.Catalog, base catalog.Backup, 
 // maxDrift is how many numbers two nodes may drift apart at one start of their servers.
 const maxDrift = 100
 
+// appendRecent appends a transaction to a list, and forgets those that are more than maxDrift before it.
+func appendRecent(list []binlog.Transaction, t binlog.Transaction) []binlog.Transaction {
+	return append(list[max(0, len(list)-maxDrift):], t)
+}
+
 // joiner is one attempt to follow a route.
 type joiner struct {
 	store   Store
@@ -54,10 +59,11 @@ type joiner struct {
 	base    catalog.Backup
 	target  catalog.Target
 
-	sources []*source            // all that were opened
-	recent  []binlog.Transaction // the last DDL that was written since a transaction with a seqno
-	output  output
-	result  Result
+	sources  []*source            // all that were opened
+	recent   []binlog.Transaction // the last DDL that was written since a transaction with a seqno
+	borrowed []binlog.Transaction // the last ones that were written, if they are from the logs of other nodes
+	output   output
+	result   Result
 }
 
 // run writes the transactions of the segments.
@@ -79,7 +85,14 @@ func (j *joiner) run(ctx context.Context, segments []catalog.Segment) (err error
 
 // copySegment writes the transactions of a segment. It returns true if it has reached the time of the target.
 func (j *joiner) copySegment(ctx context.Context, segment catalog.Segment, isLast bool) (bool, error) {
-	j.result.isOld = j.result.isOld || !segment.Logs.HasPositions
+	if segment.IsUnconfirmed {
+		j.result.remarks = append(j.result.remarks, fmt.Sprintf("WARNING: the binary logs of %s begin anew after %s, as after a state transfer. No GTID is "+
+			"missing there, but the store has no other logs that confirm this; to be sure, first run on another node: holdfast-backup logs", segment.Logs.Node, segment.Logs.From))
+	}
+	if to := j.target.To; isLast && !to.GTID.IsZero() && to.Last.Seqno == 0 && j.target.Node != segment.Logs.Node {
+		j.result.remarks = append(j.result.remarks, fmt.Sprintf("WARNING: the GTID of --before is read in the binary logs of %s, because those of %s in the "+
+			"store do not lead to it. Nodes can count differently, so check the statement before which the restore stops", segment.Logs.Node, j.target.Node))
+	}
 	main, err := j.open(ctx, segment.Logs, segment.From)
 	if err != nil {
 		return false, err
@@ -87,6 +100,11 @@ func (j *joiner) copySegment(ctx context.Context, segment catalog.Segment, isLas
 	// at is the end of the written transactions, in the numbers of main.
 	at := catalog.Cursor{GTID: segment.Logs.To}
 	if at.GTID.Seqno, err = main.seek(ctx, segment.From); err != nil {
+		return false, err
+	}
+	// The holes at the end of the logs before may have been filled from these logs.
+	skipped, err := main.skip(ctx, j.borrowed)
+	if at.GTID.Seqno = max(at.GTID.Seqno, skipped); err != nil {
 		return false, err
 	}
 	if at.Last = main.read.Last; j.result.Count == 0 && main.read.GTID.Seqno > max(segment.To.Limit(at.Last), segment.Logs.From.Seqno) {
@@ -111,7 +129,10 @@ func (j *joiner) copySegment(ctx context.Context, segment catalog.Segment, isLas
 		if at.GTID.Seqno = next.position.Number; next.Seqno > 0 {
 			at.Last, j.recent = next.position, nil
 		} else if next.IsDDL {
-			j.recent = append(j.recent[max(0, len(j.recent)-maxDrift):], next.Transaction)
+			j.recent = appendRecent(j.recent, next.Transaction)
+		}
+		if j.borrowed = appendRecent(j.borrowed, next.Transaction); next.source == main {
+			j.borrowed = j.borrowed[:0]
 		}
 		j.result.add(next, next.source != main)
 	}

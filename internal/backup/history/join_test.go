@@ -57,7 +57,7 @@ type archive struct {
 func newCatalog(t *testing.T, archives []archive) catalog.Catalog {
 	t.Helper()
 	gtid := catalog.GTID{Domain: 1, Server: 1, Seqno: 4}
-	c := catalog.Catalog{Backups: []catalog.Backup{{ID: "a", Node: "db1", GTID: gtid, Seqno: 104, Begun: binlogtest.Time(4), Time: binlogtest.Time(4)}}}
+	c := catalog.Catalog{Backups: []catalog.Backup{{ID: "a", Node: "db1", GTID: gtid, Last: catalog.Position{Number: 4, Seqno: 104}, Seqno: 104, Begun: binlogtest.Time(4), Time: binlogtest.Time(4)}}}
 	for i, a := range archives {
 		whole := binlogtest.WriteAll(t, strings.NewReplacer("x", "", "encrypted", "^7 8 9").Replace(a.files))
 		l := catalog.Logs{From: gtid, Snapshot: filepath.Dir(binlogtest.WriteAll(t, a.files)[0]), HasPositions: !strings.HasSuffix(a.tags, "old")}
@@ -134,6 +134,7 @@ func TestJoin(t *testing.T) {
 		{"both releases", []archive{{"db1 old", "^3 4 5 6"}, {"db2", "^5 6 7 8"}}, newest, "5 6 7 8", []string{"earlier release"}},
 		{"deleted logs, and no write between", []archive{{"db1", "^3 4 5 6d"}, {"db1", "^6 7d 8"}}, newest, "5 6d 7d 8", nil},
 		{"state transfer", []archive{{"db1", "^3 4 5"}, {"db1", "^7 8"}}, newest, "gap after 1-1-5", nil},
+		{"numbers of failed statements are used again", []archive{{"db1 7:107", "^3 4 5"}, {"db1 8:113", "^^5 6d 7:112 8:113"}}, newest, "5 6d 7:112 8:113", []string{"begin anew", "WARNING: 2 GTIDs"}},
 		{"stopped server has more than the running one", []archive{{"db2 5:108", "^3 4 5"}, {"db1", "^3 4 5 6d"}}, newest, "5 6d", nil},
 
 		{"failed statements", []archive{{"db2", "^4 5 8 9"}, {"db1", "^4 5 8 9"}}, newest, "5 8 9", []string{"2 GTIDs are in no binary log, as is usual"}},
@@ -142,6 +143,7 @@ func TestJoin(t *testing.T) {
 		{"statements without sql_log_bin", []archive{{"db2", "^4 5 6d 7"}, {"db1", "^4 5 8"}}, newest, "5 6d 7 8", []string{"took 2 transactions from the binary logs of db2"}},
 		{"the same as the last statement", []archive{{"db2 6:106", "^3 4 5 6d"}, {"db1 6:107", "^3 4 5"}}, newest, "5 6d", []string{"took 1"}},
 		{"the same in the only log", []archive{{"db1 6:106", "^3 4 5"}}, newest, "5", []string{"WARNING: 1 GTID is"}},
+		{"the same before a bootstrap", []archive{{"db2", "^3 4 5 6 | ^^6 7:112"}, {"db1", "^3 4 5 | ^^5 6:112"}}, newest, "5 6 6:112", []string{"took 1"}},
 		{"holes in two logs", []archive{{"db3", "^3 4 5 7 8"}, {"db2", "^3 4 6 8"}, {"db1", "^3 4 8"}}, newest, "5 6 7 8", []string{"of db2", "of db3"}},
 		{"changes of a sequence under other numbers", []archive{{"db2", "^4 5 6s 8"}, {"db1", "^4 5 7s 8"}}, newest, "5 6s 7s 8", []string{"took 1"}},
 
@@ -151,9 +153,10 @@ func TestJoin(t *testing.T) {
 		{"other numbers in the logs that fill a hole", []archive{{"db2", "^5 6:104 7:105 8d 9:107 10:108"}, {"db1", "^3 4 5 8 9"}}, newest, "5 8d 9:107 8 9", []string{"took 2"}},
 		{"the numbers drift apart at a hole", []archive{{"db2", "^3 4 5 6:109 7:110"}, {"db1", "^3 4 5 7:109 8:110"}}, newest, "5 7:109 8:110", []string{"1 GTID is"}},
 		{"the target has the numbers of this node", []archive{{"db1", "^3 4 5 6 7d"}, {"db2", "^0 1:104 2:105 3:106 4d 5:108 6:109"}}, upTo(6), "5 6", []string{"1-1-7"}},
+		{"the target is only in the logs of another node", []archive{{"db2", "^3 4 5 6d 7"}}, upTo(5), "5", []string{"read in the binary logs of db2", "stopping before 1-1-6"}},
 		{"the target is before the backup in these numbers", []archive{{"db2", "^3 4:101 5:102 6:103 7:104 8:105"}}, catalog.Target{To: upTo(5).To, Node: "db2"}, "choose an older backup", nil},
 
-		{"outvoted node, and its logs after the state transfer", []archive{{"db1 5:105", "^3 4 5"}, {"db1 6:109", "^4 5:108 6:109"}}, newest, "5:108 6:109", nil},
+		{"outvoted node, and its logs after the state transfer", []archive{{"db1 5:105", "^3 4 5"}, {"db1 6:109", "^4 5:108 6:109"}}, newest, "5:108 6:109", []string{"begin anew after 1-1-4"}},
 		{"outvoted node has the most transactions", []archive{{"db1 8:108", "^3 4 5 6 7 8"}, {"db2 7:109", "^3 4 5 6:107 7:108"}}, newest, "5 6:107 7:108", nil},
 		{"the cluster is idle after the vote", []archive{{"db1 6:106", "^3 4 5 6"}, {"db2 5:107", "^3 4 5"}}, newest, "5", nil},
 		{"later logs replace the end of outvoted ones", []archive{{"db1 7:107", "^3 4 5 6 7"}, {"db2 7:109", "^5 6 7:109"}}, newest, "5 6 7:109", nil},
@@ -200,5 +203,16 @@ func TestWrongFileTimes(t *testing.T) {
 		if got := readJoined(t, r.Files); err != nil || got != "5 6 7 8 9" {
 			t.Errorf("offset %v: %s, %v", offset, got, err)
 		}
+	}
+}
+
+// TestBackupOfEarlierRelease: the backup does not state that the last two seqnos before it have no GTID.
+func TestBackupOfEarlierRelease(t *testing.T) {
+	t.Parallel()
+	c := newCatalog(t, []archive{{"db1", "^2 3 4 5d 6:108"}})
+	c.Backups[0].Last, c.Backups[0].Seqno = catalog.Position{}, 106
+	r, err := Join(t.Context(), directories{}, c, c.Backups[0], catalog.Target{}, t.TempDir())
+	if got := readJoined(t, r.Files); err != nil || got != "5d 6:108" || !slices.EqualFunc(r.Notes(), []string{"earlier release"}, strings.Contains) {
+		t.Errorf("%s, %v, %q", got, err, r.Notes())
 	}
 }

@@ -80,7 +80,7 @@ func (s *simulation) transferState(n, donor *simulatedNode) {
 
 // write writes the logs of a node into a new directory.
 func (s *simulation) write(n *simulatedNode) []string {
-	directory := filepath.Join(s.T.TempDir(), "logs")
+	directory := filepath.Join(s.TempDir(), "logs")
 	if err := os.Mkdir(directory, 0o700); err != nil {
 		s.Fatal(err)
 	}
@@ -144,7 +144,7 @@ func (s *simulation) act() {
 		{"SST " + victim.name, 1, func() { s.transferState(victim, s.nodes[2]) }},
 		{"bootstrap " + n.name, 1, func() {
 			s.seqno += 3
-			n.counter = max(n.logged, n.counter-(s.nodes[2].counter-s.nodes[2].logged))
+			n.counter = n.logged
 			for _, n := range s.nodes {
 				s.rotate(n, "^^")
 			}
@@ -169,7 +169,7 @@ func (s *simulation) act() {
 
 // check fails the test unless the logs lead from a backup to exactly this length of the history.
 func (s *simulation) check(base catalog.Backup, target catalog.Target, end int) {
-	r, err := Join(s.Context(), directories{}, s.catalog, base, target, s.T.TempDir())
+	r, err := Join(s.Context(), directories{}, s.catalog, base, target, s.TempDir())
 	var got, want []int
 	for _, file := range r.Files {
 		err = errors.Join(err, binlog.ReadTransactions(s.Context(), file, 1, func(t binlog.Transaction) bool {

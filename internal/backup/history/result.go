@@ -26,13 +26,13 @@ type Result struct {
 	unchecked uint64           // numbers that one log lacks, without another log for that time
 	borrowed  map[string]int64 // transactions that fill holes, by their node
 	gaps      []catalog.Gap    // that were skipped
-	ignored   []string         // why archives were not used
+	remarks   []string         // about archives that were not used, or are in doubt
 	isOld     bool             // an archive is from an earlier release
 }
 
 // WithoutLogs returns the result before the first transaction of a route.
 func WithoutLogs(base catalog.Backup, route catalog.Route) Result {
-	return Result{Last: binlog.Transaction{GTID: base.GTID}, Until: route.Until, gaps: route.Gaps, borrowed: map[string]int64{}}
+	return Result{Last: binlog.Transaction{GTID: base.GTID}, Until: route.Until, gaps: route.Gaps, isOld: route.IsOld, borrowed: map[string]int64{}}
 }
 
 // add counts a transaction that was written.
@@ -68,9 +68,9 @@ func (r Result) NodeAt(path string, offset int64) (node string) {
 
 // Notes returns what an operator should know about the result, a sentence each.
 func (r Result) Notes() []string {
-	notes := slices.Clone(r.ignored)
+	notes := slices.Clone(r.remarks)
 	if r.isOld {
-		notes = append(notes, "note: an earlier release has archived some of these binary logs without Galera's position, so they are joined by their GTIDs")
+		notes = append(notes, "note: "+catalog.EarlierRelease)
 	}
 	for _, node := range slices.Sorted(maps.Keys(r.borrowed)) {
 		notes = append(notes, fmt.Sprintf("took %s from the binary logs of %s, because those of another node have a hole there", catalog.FormatCount(r.borrowed[node], "transaction"), node))

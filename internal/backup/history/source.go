@@ -36,8 +36,8 @@ type source struct {
 	names   []string // of the files that are not read yet
 	reader  *binlog.Reader
 	started time.Time // of the server, until check was called
-	// hasRestarted is true if the server has started since read.Last, so that its numbers may have drifted.
-	hasRestarted bool
+	// restarted is when the server has started since read.Last, so that its numbers may have drifted; zero if it has not.
+	restarted time.Time
 
 	read catalog.Cursor     // after the transactions that were taken
 	head binlog.Transaction // the next one; zero: it is not read yet
@@ -130,7 +130,7 @@ func (s *source) nextFile(ctx context.Context) error {
 		return err
 	}
 	if s.reader.IsFirst {
-		s.started, s.hasRestarted = s.reader.Created, true
+		s.started, s.restarted = s.reader.Created, s.reader.Created
 	}
 	if s.reader.From.Seqno <= s.read.GTID.Seqno {
 		return nil
@@ -177,7 +177,7 @@ func (s *source) peek(ctx context.Context) (binlog.Transaction, bool, error) {
 // take moves past the transaction that peek has returned.
 func (s *source) take() {
 	if s.read.GTID = s.head.GTID; s.head.Seqno > 0 {
-		s.read.Last, s.hasRestarted = s.head.Position(), false
+		s.read.Last, s.restarted = s.head.Position(), time.Time{}
 	}
 	s.head = binlog.Transaction{}
 }
@@ -196,4 +196,15 @@ func (s *source) seek(ctx context.Context, c catalog.Cursor) (uint64, error) {
 		}
 		s.take()
 	}
+}
+
+// skip moves past the next transactions as long as they are among those that were written, and returns the number of the
+// last one; 0 if there is none.
+func (s *source) skip(ctx context.Context, written []binlog.Transaction) (number uint64, err error) {
+	t, ok, err := s.peek(ctx)
+	for ; ok && slices.ContainsFunc(written, t.IsSame); t, ok, err = s.peek(ctx) {
+		number = t.GTID.Seqno
+		s.take()
+	}
+	return number, err
 }

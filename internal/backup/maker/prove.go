@@ -61,7 +61,7 @@ func (h Maker) prove(ctx context.Context, id string, isForced bool) error {
 		}
 		return nil
 	}
-	if r.Detail = fmt.Sprint(readError); readError == nil {
+	if r = judge(r, readError); readError == nil {
 		r = h.proveLogs(ctx, c, base, b, want)
 	}
 	return h.saveReplay(ctx, id, r)
@@ -132,7 +132,7 @@ func (h Maker) proveLogs(ctx context.Context, c catalog.Catalog, base, b catalog
 		difference, err := want.Check(ctx, s.Client)
 		_ = s.Stop() // its data are not used any more
 		if err == nil && difference != "" {
-			return verdict(difference)
+			return errors.New(difference)
 		}
 		return err
 	})
@@ -142,21 +142,19 @@ func (h Maker) proveLogs(ctx context.Context, c catalog.Catalog, base, b catalog
 	return r
 }
 
-// judge returns a replay with the outcome that its error means. Only the content of the logs can fail a replay. An
-// obstacle on this node skips it, and so does a gap whose cause has an alarm of its own.
+// judge returns a replay with the outcome that its error means. What would fail a restore fails it, except a lack of room,
+// logs that may still come, and a gap whose cause has an alarm of its own.
 func judge(r catalog.Replay, err error) catalog.Replay {
+	if r.Outcome = catalog.Passed; err == nil {
+		return r
+	}
+	r.Outcome, r.Detail = catalog.Failed, err.Error()
 	var gap catalog.GapError
-	switch {
-	case err == nil:
-		r.Outcome = catalog.Passed
-	case errors.As(err, &gap) && gap.IsRecorded:
-		r.Outcome, r.Detail = catalog.Skipped, gap.Fact()
-	case errors.As(err, &gap):
-		r.Outcome, r.Detail = catalog.Failed, gap.Fact()
-	case errors.As(err, new(*replay.Failure)), errors.As(err, new(verdict)):
-		r.Outcome, r.Detail = catalog.Failed, err.Error()
-	default:
-		r.Outcome, r.Detail = catalog.Skipped, err.Error()
+	if errors.As(err, &gap) {
+		r.Detail = gap.Fact()
+	}
+	if gap.IsRecorded || gap.MayClose || errors.Is(err, disk.ErrNoRoom) || errors.Is(err, catalog.ErrNotArchived) {
+		r.Outcome = catalog.Skipped
 	}
 	return r
 }

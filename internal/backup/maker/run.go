@@ -58,7 +58,7 @@ func (h Maker) BackUp(ctx context.Context, o Options) error {
 }
 
 // backUpLocked makes and proves a backup, if one is still due, and then deletes the expired ones. The
-// caller must have the lock of the cluster (acquireLock).
+// caller must have the lock of the cluster (AcquireLock).
 func (h Maker) backUpLocked(ctx context.Context, o Options) error {
 	next, state, err := h.decide(ctx, o) // another node may have made the backup meanwhile
 	if err != nil || next.Action == catalog.Wait {

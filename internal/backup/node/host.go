@@ -20,7 +20,7 @@ import (
 
 // New returns the host without a connection to Pacemaker. Its messages go to out.
 func New(s Settings, r program.Runner, out io.Writer) Host {
-	name, _ := os.Hostname() // connectToPacemaker asks Pacemaker, which uses the same name
+	name, _ := os.Hostname() // ConnectToPacemaker asks Pacemaker, which uses the same name
 	printf := func(format string, args ...any) { fmt.Fprintf(out, format+"\n", args...) }
 	return Host{
 		Node: name, State: stateDirectory, Printf: printf,
@@ -40,7 +40,7 @@ func (h Host) ConnectToPacemaker(ctx context.Context) (Host, error) {
 }
 
 // WithLock calls change with the host connected to Pacemaker, while no other node backs up or
-// restores. If another node does so now, it returns a busyError and does not call change.
+// restores. If another node does so now, it returns a BusyError and does not call change.
 func (h Host) WithLock(ctx context.Context, change func(Host) error) error {
 	h, err := h.ConnectToPacemaker(ctx)
 	if err != nil {
@@ -73,10 +73,10 @@ type manager interface {
 	// AcquireLock makes this node the only one that backs up or restores, until ReleaseLock.
 	AcquireLock(context.Context) error
 	ReleaseLock(context.Context) error
-	// Stop stops the server of this node, or of all nodes. enable lets them start again.
+	// Stop stops the server of this node, or of all nodes. Enable lets them start again.
 	Stop(context.Context, datadir.Kind) error
 	Enable(context.Context, datadir.Kind) error
-	// IsDisabled reports whether the setting that stop makes is already in place.
+	// IsDisabled reports whether the setting that Stop makes is already in place.
 	IsDisabled(context.Context, datadir.Kind) (bool, error)
 	// Start starts the servers after the data of this node were replaced.
 	Start(context.Context, datadir.Kind) error

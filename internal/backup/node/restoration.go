@@ -39,7 +39,7 @@ func (h Host) Discard(r datadir.Restoration) error {
 
 const restorationFile = "restore.json"
 
-// ReadRestoration returns the last restore on this node, as saveRestoration has saved it; the zero
+// ReadRestoration returns the last restore on this node, as SaveRestoration has saved it; the zero
 // value if there was none.
 func (h Host) ReadRestoration() (r datadir.Restoration, err error) {
 	text, err := os.ReadFile(h.StateFile(restorationFile))
@@ -55,6 +55,7 @@ func (h Host) ReadRestoration() (r datadir.Restoration, err error) {
 	return r, nil
 }
 
+// SaveRestoration makes r the last restore on this node.
 func (h Host) SaveRestoration(r datadir.Restoration) error {
 	return disk.WriteJSON(h.StateFile(restorationFile), r, 0o600)
 }

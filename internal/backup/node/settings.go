@@ -16,6 +16,7 @@ import (
 )
 
 const (
+	// SettingsFile is the default path of the settings.
 	SettingsFile   = "/etc/holdfast/backup.conf"
 	stateDirectory = "/var/lib/holdfast-backup"
 	// workName and the name of the host are the name of a directory in WORK_DIRECTORY. It is deleted

@@ -13,8 +13,8 @@ import (
 	"holdfast/internal/program"
 )
 
-// cluster is Pacemaker's cluster, seen from this node.
-type cluster struct {
+// Cluster is Pacemaker's cluster, seen from this node.
+type Cluster struct {
 	program.Runner
 	pacemaker *crm.Cluster
 	Node      string // the name of this node
@@ -25,10 +25,10 @@ type cluster struct {
 const pacemakerTime = 30 * time.Second
 
 // Connect returns the cluster of this node. It returns an error if Pacemaker does not run here.
-func Connect(ctx context.Context, r program.Runner) (cluster, error) {
+func Connect(ctx context.Context, r program.Runner) (Cluster, error) {
 	ctx, cancel := context.WithTimeout(ctx, pacemakerTime)
 	defer cancel()
-	c := cluster{Runner: r, pacemaker: crm.New()}
+	c := Cluster{Runner: r, pacemaker: crm.New()}
 	var err error
 	c.Node, err = c.pacemaker.LocalNode(ctx)
 	return c, err
@@ -36,7 +36,7 @@ func Connect(ctx context.Context, r program.Runner) (cluster, error) {
 
 // GaleraUUID returns the UUID of the Galera cluster, as the galera agent has recorded it in the CIB. If
 // no node is promoted, it returns an error.
-func (c cluster) GaleraUUID(ctx context.Context) (string, error) {
+func (c Cluster) GaleraUUID(ctx context.Context) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, pacemakerTime)
 	defer cancel()
 	name, err := c.resource(ctx)
@@ -67,7 +67,7 @@ func recordedUUID(nodes []catalog.Node, permanent crm.Attributes, attribute stri
 }
 
 // Nodes returns the nodes that are online.
-func (c cluster) Nodes(ctx context.Context) ([]catalog.Node, error) {
+func (c Cluster) Nodes(ctx context.Context) ([]catalog.Node, error) {
 	ctx, cancel := context.WithTimeout(ctx, pacemakerTime)
 	defer cancel()
 	status, err := c.pacemaker.Status(ctx)
@@ -107,7 +107,7 @@ func lockElement(node string) string {
 }
 
 // property returns a property of the cluster; "" if it is not set or cannot be read.
-func (c cluster) property(ctx context.Context, name string) string {
+func (c Cluster) property(ctx context.Context, name string) string {
 	out, _ := c.Run(ctx, program.Program{Command: []string{"crm_attribute", "--type", "crm_config", "--name", name, "--query", "--quiet"}})
 	return strings.TrimSpace(out)
 }
@@ -118,9 +118,9 @@ type BusyError string
 func (e BusyError) Error() string { return string(e) }
 
 // AcquireLock makes this node the only one that backs up or restores. It does not wait: while another
-// node has the lock, or holdfast-cluster changes the cluster, it returns a busyError. The lock of a
+// node has the lock, or holdfast-cluster changes the cluster, it returns a BusyError. The lock of a
 // killed run on this node, or of a node that is offline, is taken over.
-func (c cluster) AcquireLock(ctx context.Context) error {
+func (c Cluster) AcquireLock(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, 2*pacemakerTime)
 	defer cancel()
 	if node := c.property(ctx, "holdfast-turn"); node != "" {
@@ -159,7 +159,7 @@ func (c cluster) AcquireLock(ctx context.Context) error {
 }
 
 // ReleaseLock deletes the lock of this node.
-func (c cluster) ReleaseLock(ctx context.Context) error {
+func (c Cluster) ReleaseLock(ctx context.Context) error {
 	// Also after a signal has ended the run.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), pacemakerTime)
 	defer cancel()
@@ -167,7 +167,7 @@ func (c cluster) ReleaseLock(ctx context.Context) error {
 }
 
 // deleteLock deletes the lock if the node still has it: another node may have taken it over.
-func (c cluster) deleteLock(ctx context.Context, node string) error {
+func (c Cluster) deleteLock(ctx context.Context, node string) error {
 	path := fmt.Sprintf("//cluster_property_set[@id='%s'][nvpair[@value='%s']]", lockID, node)
 	if _, err := c.Run(ctx, program.Program{Command: []string{"cibadmin", "--delete", "--xpath", path}}); err != nil {
 		return fmt.Errorf("release the cluster-wide backup lock: %w", err)

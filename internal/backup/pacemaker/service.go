@@ -22,7 +22,7 @@ const (
 )
 
 // resource returns the name of the Galera resource.
-func (c cluster) resource(ctx context.Context) (string, error) {
+func (c Cluster) resource(ctx context.Context) (string, error) {
 	out, err := c.Run(ctx, program.Program{Command: []string{"cibadmin", "--query", "--xpath", "//resources//primitive[@type='galera']", "--node-path"}})
 	if err != nil {
 		return "", fmt.Errorf("find the Galera resource: %w", err)
@@ -38,7 +38,7 @@ func (c cluster) resource(ctx context.Context) (string, error) {
 // Stop stops the server of this node with a standby, or those of all nodes by disabling the
 // resource, and waits until their processes have ended. The floating IP moves away from this node, or
 // stops with all servers.
-func (c cluster) Stop(ctx context.Context, kind datadir.Kind) error {
+func (c Cluster) Stop(ctx context.Context, kind datadir.Kind) error {
 	name, err := c.resource(ctx)
 	if err != nil {
 		return err
@@ -55,7 +55,7 @@ func (c cluster) Stop(ctx context.Context, kind datadir.Kind) error {
 
 // stopObstacle returns why the data must not be replaced yet. The process of a server can outlast
 // Pacemaker's stop.
-func (c cluster) stopObstacle(ctx context.Context, s *crm.Status, resource string, kind datadir.Kind) obstacle {
+func (c Cluster) stopObstacle(ctx context.Context, s *crm.Status, resource string, kind datadir.Kind) obstacle {
 	for _, n := range s.Nodes {
 		if (kind == datadir.WholeCluster || n.Name == c.Node) && s.Attribute(n.Name, resource+"-stopping") == "true" {
 			return obstacle{reason: "the server of " + n.Name + " is shutting down", isUnlimited: true}
@@ -76,10 +76,10 @@ func (c cluster) stopObstacle(ctx context.Context, s *crm.Status, resource strin
 	return obstacle{}
 }
 
-// IsDisabled reports whether the setting that stop makes is already in place: a permanent standby of
-// this node, or the target role Stopped. The status also shows other kinds of standby, which enable
+// IsDisabled reports whether the setting that Stop makes is already in place: a permanent standby of
+// this node, or the target role Stopped. The status also shows other kinds of standby, which Enable
 // does not end.
-func (c cluster) IsDisabled(ctx context.Context, kind datadir.Kind) (bool, error) {
+func (c Cluster) IsDisabled(ctx context.Context, kind datadir.Kind) (bool, error) {
 	ctx, cancel := context.WithTimeout(ctx, pacemakerTime)
 	defer cancel()
 	if kind == datadir.ThisNode {
@@ -93,9 +93,9 @@ func (c cluster) IsDisabled(ctx context.Context, kind datadir.Kind) (bool, error
 	return c.pacemaker.IsDisabled(ctx, name)
 }
 
-// Enable lets the server of this node, or those of all nodes, start again after stop. It does not wait
+// Enable lets the server of this node, or those of all nodes, start again after Stop. It does not wait
 // for them.
-func (c cluster) Enable(ctx context.Context, kind datadir.Kind) error {
+func (c Cluster) Enable(ctx context.Context, kind datadir.Kind) error {
 	name, err := c.resource(ctx)
 	if err != nil {
 		return err
@@ -115,7 +115,7 @@ func (c cluster) Enable(ctx context.Context, kind datadir.Kind) error {
 // replaced. It waits until the server of this node is a member of the cluster. If all servers start,
 // this one bootstraps the cluster: the agents on the others then rename their data directories and
 // take a full copy.
-func (c cluster) Start(ctx context.Context, kind datadir.Kind) error {
+func (c Cluster) Start(ctx context.Context, kind datadir.Kind) error {
 	name, err := c.resource(ctx)
 	if err != nil {
 		return err
@@ -153,7 +153,7 @@ type obstacle struct {
 
 // wait reads the status of the cluster until find returns no obstacle, and prints the obstacles. If
 // limit passes without an unlimited obstacle, it returns an error with the last one.
-func (c cluster) wait(ctx context.Context, limit time.Duration, find func(*crm.Status) obstacle) error {
+func (c Cluster) wait(ctx context.Context, limit time.Duration, find func(*crm.Status) obstacle) error {
 	begin := time.Now()
 	for counted, printed := begin, begin; ; {
 		var o obstacle

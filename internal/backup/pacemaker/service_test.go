@@ -34,7 +34,7 @@ func TestStopObstacle(t *testing.T) {
 				Nodes: []crm.Node{{Name: "db1"}, {Name: "db2"}}, Instances: test.instances,
 				Attributes: crm.Attributes{test.stopping: {"galera-stopping": "true"}},
 			}
-			if got := (cluster{Node: "db1"}).stopObstacle(t.Context(), s, "galera", test.kind); got != test.want {
+			if got := (Cluster{Node: "db1"}).stopObstacle(t.Context(), s, "galera", test.kind); got != test.want {
 				t.Errorf("got %+v, want %+v", got, test.want)
 			}
 		})
@@ -66,7 +66,7 @@ func TestStartObstacle(t *testing.T) {
 // TestLimitOfAWait has an obstacle that outlasts the limit, and is over at the second reading.
 func TestLimitOfAWait(t *testing.T) {
 	executable.Replace(t, "crm_mon", `echo '<pacemaker-result><status code="0"/></pacemaker-result>'`)
-	c := cluster{pacemaker: crm.New(), Printf: t.Logf}
+	c := Cluster{pacemaker: crm.New(), Printf: t.Logf}
 	for _, isUnlimited := range []bool{true, false} {
 		next := obstacle{"the server is busy", isUnlimited}
 		err := c.wait(t.Context(), time.Nanosecond, func(*crm.Status) (o obstacle) {

@@ -67,7 +67,7 @@ func (h Player) Load(ctx context.Context, chain []catalog.Backup, logs history.R
 	})
 	if refused := (*scratch.StatementError)(nil); errors.As(err, &refused) {
 		t, statement, readError := binlog.DescribeTransaction(ctx, refused.File, refused.Offset)
-		err = cmp.Or[error](readError, &Failure{Transaction: t, Node: logs.NodeAt(refused.File, refused.Offset), Statement: statement, Message: binlog.Shorten(binlog.Printable(refused.Message), 300)})
+		err = cmp.Or[error](readError, &Failure{Transaction: t, Node: logs.NodeAt(refused.File, refused.Offset), Statement: statement, Message: binlog.DescribeRefusal(refused.Message)})
 	}
 	if err = cmp.Or(err, os.RemoveAll(h.Directory(node.LogsDirectory))); err != nil {
 		return nil, cmp.Or(err, s.Stop())

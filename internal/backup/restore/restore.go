@@ -106,7 +106,7 @@ func (h Restorer) findSource(ctx context.Context, c catalog.Catalog, p Point) (s
 	return findSource(c.Of(cluster), p)
 }
 
-// findSource returns the backup and the binary logs that lead to a point. Without p.backup, the
+// findSource returns the backup and the binary logs that lead to a point. Without p.Backup, the
 // catalog must be that of one cluster.
 func findSource(c catalog.Catalog, p Point) (s source, err error) {
 	s.Point = p

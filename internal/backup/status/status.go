@@ -62,6 +62,9 @@ func (h Reporter) PrintStatus(ctx context.Context, s backup.Status) {
 	for _, directory := range h.oldData(ctx, last) {
 		h.Printf("old data: %s, %s", directory, disk.FormatBytes(disk.Size(directory)))
 	}
+	if s.Problem != "" && len(s.Alarms) == 0 {
+		h.Printf("WARNING: the last run of holdfast-backup on this node failed: %s", s.Problem)
+	}
 	h.PrintFindings(s)
 }
 
