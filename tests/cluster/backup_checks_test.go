@@ -38,6 +38,14 @@ func (f *fixture) newBackupNode(t *testing.T) backupNode {
 	return b
 }
 
+// freeFromFloatingIP moves the floating IP back to the first peer, after all servers were restarted.
+func (b backupNode) freeFromFloatingIP(t *testing.T) {
+	t.Helper()
+	if holder, _ := b.holder(t); holder != b.peers[0] {
+		b.moveFloatingIPTo(t, b.peers[0])
+	}
+}
+
 // checkExit runs a command on a node, and returns its standard output and error. The test ends if the exit
 // status is not want, and fails if one of the regular expressions does not match the output.
 func (f *fixture) checkExit(t *testing.T, node string, want int, command string, patterns ...string) string {

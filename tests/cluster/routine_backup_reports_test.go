@@ -25,7 +25,7 @@ func testBackupReports(t *testing.T, f *fixture) {
 		b.checkHealthy(t, "note: .*binary logs")
 	})
 	f.turnOnBinaryLogs(t)
-	f.moveFloatingIPTo(t, b.peers[0])
+	b.freeFromFloatingIP(t)
 	t.Run("first logs", func(t *testing.T) {
 		b.backUp(t)
 		b.write(t, b.node, "INSERT INTO shop.t VALUES (2)")

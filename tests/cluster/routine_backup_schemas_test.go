@@ -125,7 +125,7 @@ func (b backupNode) testUnusualNode(t *testing.T) {
 	b.run(t, b.node, "pcs", "resource", "enable", "galera-clone")
 	b.waitHealthy(t, b.node)
 	b.waitSynced(t)
-	b.moveFloatingIPTo(t, b.peers[0])
+	b.freeFromFloatingIP(t)
 	b.write(t, b.node, `CREATE DATABASE IF NOT EXISTS shop; CREATE TABLE shop.parts (id INT PRIMARY KEY) PARTITION BY HASH (id) PARTITIONS 1100;
 		INSERT INTO shop.parts SELECT seq FROM shop.seq_1_to_2000`)
 	b.run(t, b.node, "sh", "-ec", `printf '[client]\ndatabase=mysql\ndefault-character-set=utf8mb4\n[mysql]\nsafe-updates\n' >/root/.my.cnf
