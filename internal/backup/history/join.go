@@ -116,6 +116,9 @@ func (j *joiner) copySegment(ctx context.Context, segment catalog.Segment, isLas
 			return false, err
 		}
 		isBeyond := next.source == nil || !segment.To.IsAfter(next.position, at.Last)
+		if next.source != nil && next.source != main && segment.To.Last.Seqno > 0 { // its own numbers are exact
+			isBeyond = !segment.To.IsAfter(next.Position(), next.source.read.Last)
+		}
 		if j.result.count(at.GTID.Seqno, next, segment.To.Limit(at.Last)); isBeyond || j.isTooLate(next) {
 			if next.source != nil && (isLast || !isBeyond) && j.target.To.Last.Seqno == 0 {
 				err = j.result.stopBefore(ctx, next)
