@@ -40,6 +40,7 @@ func TestWithServers(t *testing.T) {
 		"small transactions": s.testSmallTransactions, "wide rows": s.testWideRows, "engines": s.testEngines, "directories": s.testDirectories,
 		"failure": s.testFailure, "killed": s.testKilled, "failure after the tables": s.testLateFailure, "changed rows": s.testChangedRows,
 		"history of transactions": s.testHistoryOfTransactions, "scratch server": s.testScratchServer, "sequences": s.testAdvanceSequences,
+		"table that is too wide for the strict mode": s.testStrictMode,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Cleanup(func() {

@@ -219,7 +219,11 @@ func (w Writer) fillTables(ctx context.Context, source server.Client, p *plan) e
 
 // fillTable creates a table under its temporary name, and copies its rows.
 func (w Writer) fillTable(ctx context.Context, source server.Client, p *plan, o *object, progress *progress) error {
-	if err := execute(ctx, w.Server, "USE "+server.QuoteName(o.target.Database)+";\n"+o.text+";"); err != nil || !o.hasOwnRows() {
+	err := execute(ctx, w.Server, "USE "+server.QuoteName(o.target.Database)+";\n"+o.text+";")
+	if err != nil && strings.Contains(err.Error(), "ERROR 1118 ") { // the rows may be too large
+		return fmt.Errorf("%w; for the time of the restore, run on every node: SET GLOBAL innodb_strict_mode = OFF", err)
+	}
+	if err != nil || !o.hasOwnRows() {
 		return err
 	}
 	want, got, err := w.copyRows(ctx, source, o, p.rules, progress)
