@@ -86,7 +86,7 @@ func prepare(ctx context.Context, r program.Runner, datadir, version string, arg
 	banner := regexp.MustCompile(`based on MariaDB server (\d+\.\d+\.)`)
 	_, err = r.Run(ctx, program.Program{
 		// It reads the options of the copy, and no others, without being told to.
-		Command: append([]string{"mariadb-backup", "--prepare"}, args...), Seal: seal, Dir: datadir, Env: []string{"TMPDIR=" + datadir},
+		Command: append([]string{"mariadb-backup", "--prepare"}, args...), Seal: seal, Dir: datadir, Env: []string{"TMPDIR=" + temporaryDirectory},
 		OnLine: func(line string) {
 			if match := banner.FindStringSubmatch(line); match != nil {
 				own = match[1]

@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 
 	"holdfast/internal/backup/server"
@@ -55,11 +56,9 @@ func readSeal(datadir string) (*program.Seal, error) {
 			values[name] = strings.Trim(value, `"`)
 		}
 	}
-	keyPlugin := values["plugin_load"]
 	seal := &program.Seal{
 		Directory: datadir, Readable: []string{cmp.Or(values["plugin_dir"], values["loose_plugin_dir"])}, Files: map[string][]byte{},
-		// The other plugins get the keys from a service.
-		HasNetwork: keyPlugin != "" && !strings.HasPrefix(keyPlugin, "file_key_management"),
+		HasNetwork: slices.ContainsFunc(strings.Split(values["plugin_load"], ";"), usesKeyService),
 	}
 	if len(zone) > 0 {
 		seal.Files[localZone] = zoneFile(zone)
@@ -73,4 +72,10 @@ func readSeal(datadir string) (*program.Seal, error) {
 		}
 	}
 	return seal, nil
+}
+
+// usesKeyService reports whether a plugin in the options of a copy gets its keys over the network. mariadb-backup
+// lists the plugins for encryption, and the providers of compression, which Debian installs by default.
+func usesKeyService(plugin string) bool {
+	return plugin != "" && !strings.HasPrefix(plugin, "file_key_management") && !strings.HasPrefix(plugin, "provider_")
 }

@@ -55,16 +55,16 @@ func (p player) installPlugin(ctx context.Context, refused *StatementError) bool
 	return err == nil && p.execute(ctx, "INSTALL SONAME "+server.QuoteText(library)) == nil
 }
 
-// repeatSealed repeats a transaction that has failed because the server is sealed, with a setting under which
-// it stays inside. It returns refused if the transaction has failed for another reason. Each setting would
+// repeatWithSetting repeats a transaction that has failed although the data are right, with a setting under
+// which it succeeds. It returns refused if the transaction has failed for another reason. Each setting would
 // change other statements, so it applies to this transaction only.
-func (p player) repeatSealed(ctx context.Context, r relay, refused *StatementError) error {
+func (p player) repeatWithSetting(ctx context.Context, r relay, refused *StatementError) error {
 	var remote sql.NullString
 	err := p.session.QueryRowContext(ctx, "SELECT GROUP_CONCAT(TABLE_SCHEMA, '.', TABLE_NAME) FROM information_schema.TABLES WHERE NOT "+hasLocalRows).Scan(&remote)
 	if err != nil {
 		return err
 	}
-	const cannotCreateTable = 1005
+	const cannotCreateTable, unknownTable, unknownSequence = 1005, 1051, 4091
 	var set, reset string
 	switch {
 	case slices.ContainsFunc(strings.Split(remote.String, ","), func(table string) bool { return strings.Contains(refused.Message, " event on table "+table+";") }):
@@ -73,6 +73,9 @@ func (p player) repeatSealed(ctx context.Context, r relay, refused *StatementErr
 	case refused.code == cannotCreateTable:
 		// The directory of a partition; see rebuildMovedTables. Only this mode is not taken from the log.
 		set, reset = "sql_mode = 'NO_DIR_IN_CREATE'", "sql_mode = DEFAULT"
+	case refused.code == unknownTable, refused.code == unknownSequence:
+		// A DROP that has found only some of its tables is logged with all of them, and without its error.
+		set, reset = "slave_ddl_exec_mode = IDEMPOTENT", "slave_ddl_exec_mode = STRICT"
 	default:
 		return refused
 	}

@@ -14,7 +14,7 @@ const (
 	// The header of an event, and the offsets of its fields.
 	headerSize, typeField, serverField, sizeField = 19, 4, 5, 9
 
-	queryEvent, stopEvent, rotateEvent, formatEvent                 = 2, 3, 4, 15
+	queryEvent, stopEvent, rotateEvent, formatEvent, tableMapEvent  = 2, 3, 4, 15, 19
 	checkpointEvent, gtidEvent, gtidListEvent, compressedQueryEvent = 161, 162, 163, 165
 )
 
@@ -45,14 +45,15 @@ func (r relay) logOffset(inRelay int64) int64 {
 
 // logReader divides a binary log into relay logs.
 type logReader struct {
-	input  *bufio.Reader
-	offset int64
-	format []byte // the last format description event
+	input   *bufio.Reader
+	offset  int64
+	format  []byte // the last format description event
+	columns columnCounts
 }
 
 // newLogReader reads the beginning of a binary log.
-func newLogReader(file io.Reader) (*logReader, error) {
-	l := &logReader{input: bufio.NewReaderSize(file, 64<<10), offset: int64(len(logMagic))}
+func newLogReader(file io.Reader, columns columnCounts) (*logReader, error) {
+	l := &logReader{input: bufio.NewReaderSize(file, 64<<10), offset: int64(len(logMagic)), columns: columns}
 	begin, err := l.input.Peek(len(logMagic) + headerSize)
 	if err != nil || string(begin[:len(logMagic)]) != logMagic || begin[len(logMagic)+typeField] != formatEvent {
 		return nil, errors.Join(errors.New("the file is no binary log"), err)
@@ -61,7 +62,7 @@ func newLogReader(file io.Reader) (*logReader, error) {
 	return l, err
 }
 
-// peek returns the type and the size of the next event; io.EOF at the end of the log.
+// peek returns the type and the size of the next event, and records it in l.columns; io.EOF at the end of the log.
 func (l *logReader) peek() (kind byte, size int64, err error) {
 	header, err := l.input.Peek(headerSize)
 	switch {
@@ -73,7 +74,9 @@ func (l *logReader) peek() (kind byte, size int64, err error) {
 	if size = int64(binary.LittleEndian.Uint32(header[sizeField:])); size < headerSize {
 		return 0, 0, fmt.Errorf("the event at byte %d is damaged", l.offset)
 	}
-	return header[typeField], size, nil
+	event, _ := l.input.Peek(int(min(size, int64(l.input.Size())))) // the caller gets an error when it reads the event
+	l.columns.record(event, size)
+	return event[typeField], size, nil
 }
 
 // read returns the next event, which has this size.

@@ -60,6 +60,7 @@ type player struct {
 	session *sql.Conn
 	datadir string
 	file    string // the binary log that is being applied
+	columns columnCounts
 }
 
 // replay is Replay, without the cause of a lost connection.
@@ -72,7 +73,7 @@ func (s *Server) replay(ctx context.Context, files []string, onFile func(done in
 	}
 	pool := sql.OpenDB(connector)
 	defer pool.Close()
-	p := player{datadir: s.datadir}
+	p := player{datadir: s.datadir, columns: columnCounts{}}
 	if p.session, err = pool.Conn(ctx); err != nil {
 		return err
 	}
@@ -85,6 +86,9 @@ func (s *Server) replay(ctx context.Context, files []string, onFile func(done in
 		if err = p.applyFile(ctx); err == nil && onFile != nil {
 			onFile(i + 1)
 		}
+	}
+	if err == nil {
+		s.Warnings, err = p.compareColumns(ctx)
 	}
 	return cmp.Or(err, p.execute(ctx, "SET GLOBAL gtid_slave_pos = @position"), p.execute(ctx, adoptRoles()...), p.execute(ctx, loginStatements()...))
 }
@@ -124,7 +128,7 @@ func (p player) applyFile(ctx context.Context) error {
 		return err
 	}
 	defer file.Close()
-	log, err := newLogReader(file)
+	log, err := newLogReader(file, p.columns)
 	if err != nil {
 		return fmt.Errorf("read %s: %w", p.file, err)
 	}
@@ -181,7 +185,7 @@ func (p player) applyRelay(ctx context.Context, r relay) error {
 			if p.installPlugin(ctx, refused) {
 				continue
 			}
-			if err = p.repeatSealed(ctx, r, refused); err == nil && refused.Offset < r.starts[len(r.starts)-1].inLog {
+			if err = p.repeatWithSetting(ctx, r, refused); err == nil && refused.Offset < r.starts[len(r.starts)-1].inLog {
 				continue
 			}
 		}
@@ -207,7 +211,7 @@ func (p player) runThread(ctx context.Context, r relay) error {
 		}
 		position, _ := strconv.ParseInt(status["Relay_Log_Pos"], 10, 64) // 0 is not the end
 		switch code, _ := strconv.ParseUint(status["Last_SQL_Errno"], 10, 16); {
-		case code != 0:
+		case status["Last_SQL_Error"] != "": // the code is 0 if only the source had an error
 			return p.explain(&mysql.MySQLError{Number: uint16(code), Message: threadError(status["Last_SQL_Error"])}, r.logOffset(position))
 		case isIdle || status["Relay_Log_File"] == relayLog && position < r.size:
 			return fmt.Errorf("the transaction at byte %d of %s was not completed", r.logOffset(position), p.file)

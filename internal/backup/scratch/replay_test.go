@@ -4,6 +4,7 @@ package scratch
 
 import (
 	"context"
+	"database/sql"
 	"errors"
 	"os"
 	"path/filepath"
@@ -49,6 +50,56 @@ func TestReplay(t *testing.T) {
 			"SELECT DEFINER, ACTION_STATEMENT FROM information_schema.TRIGGERS WHERE TRIGGER_SCHEMA = 'other';", "SELECT id FROM shop.t;",
 			"SELECT TABLE_NAME, ENGINE, ROW_FORMAT, TABLE_COLLATION FROM information_schema.TABLES WHERE TABLE_SCHEMA = 'other' ORDER BY 1;",
 			"SELECT * FROM mysql.plugin ORDER BY 1;", "SHOW CREATE USER curve;")
+	})
+
+	t.Run("statements that have failed in part", func(t *testing.T) {
+		s.Query(t, "CREATE DATABASE part; USE part; CREATE TABLE a (id INT); CREATE TABLE b (id INT); CREATE SEQUENCE s NOCACHE; CREATE VIEW v AS SELECT 1; CREATE USER part;")
+		s.backUp(t)
+		for _, statement := range []string{"DROP TABLE missing, a", "DROP SEQUENCE s, missing", "DROP VIEW v, missing", "DROP USER part, missing"} {
+			if _, err := s.Try("USE part; " + statement); err == nil {
+				t.Fatalf("%s has not failed", statement)
+			}
+		}
+		files := s.logs(t)
+		restored, _ := s.restore(t)
+		query(t, restored.Client, "CREATE USER missing;")
+		var refused *StatementError
+		if err := restored.Replay(t.Context(), files, nil); !errors.As(err, &refused) || !strings.Contains(refused.Message, "different errors") {
+			t.Errorf("%v; want that DROP USER has another result", err)
+		}
+		s.compare(t, restored, "SHOW TABLES FROM part;")
+	})
+
+	t.Run("a table with other columns than its rows gets a warning", func(t *testing.T) {
+		s.Query(t, `CREATE DATABASE wide; USE wide; CREATE TABLE lacking (id INT PRIMARY KEY); CREATE TABLE altered (id INT PRIMARY KEY); CREATE TABLE HIDDEN (id INT); CREATE SEQUENCE seq NOCACHE;
+			CREATE TABLE hidden (id INT PRIMARY KEY, a TEXT UNIQUE, b INT AS (id), c INT INVISIBLE, FULLTEXT (a), KEY (c) USING HASH) WITH SYSTEM VERSIONING;
+			CREATE TABLE named (id INT PRIMARY KEY, s TIMESTAMP(6) AS ROW START, e TIMESTAMP(6) AS ROW END, PERIOD FOR SYSTEM_TIME (s, e)) WITH SYSTEM VERSIONING;
+			SET @columns = (SELECT GROUP_CONCAT('c', seq, ' INT') FROM seq_1_to_300); EXECUTE IMMEDIATE CONCAT('CREATE TABLE many (id INT PRIMARY KEY, ', @columns, ')');`)
+		s.backUp(t)
+		s.Query(t, `USE wide; SET sql_log_bin = 0; ALTER TABLE lacking ADD v INT; SET sql_log_bin = 1; INSERT INTO lacking VALUES (1, 1);
+			INSERT INTO altered VALUES (1); ALTER TABLE altered ADD v INT; CREATE DATABASE gone; CREATE TABLE gone.dropped SELECT 1 AS id; DROP DATABASE gone;
+			INSERT INTO hidden (id) VALUES (1); INSERT INTO named (id) VALUES (1); INSERT INTO many (id) VALUES (1); DO NEXTVAL(seq);`)
+		if got := s.replay(t).Warnings; len(got) != 1 || !strings.Contains(got[0], "wide.lacking is not right: its number of columns is 1, but 2 in") {
+			t.Errorf("%q; want one warning", got)
+		}
+	})
+
+	t.Run("a transaction that is open during the backup", func(t *testing.T) {
+		s.Query(t, "CREATE TABLE shop.long (id INT PRIMARY KEY, v INT); INSERT INTO shop.long SELECT seq, 0 FROM shop.seq_1_to_20000;")
+		session, err := sql.Open("mysql", "root@unix("+s.Directory+"/socket)/")
+		check(t, err)
+		defer session.Close()
+		open, err := session.BeginTx(t.Context(), nil)
+		check(t, err)
+		_, err = open.ExecContext(t.Context(), "UPDATE shop.long SET v = 1")
+		check(t, err)
+		s.backUp(t)
+		check(t, open.Commit())
+		restored := s.replay(t)
+		s.compare(t, restored, "SELECT SUM(v) FROM shop.long;")
+		if query(t, restored.Client, "SELECT @@GLOBAL.innodb_lock_wait_timeout > 7 * 86400;") != "1" {
+			t.Error("the replay would not wait for the rollback of a large transaction")
+		}
 	})
 
 	t.Run("more than one relay log, and a failure in the second", func(t *testing.T) {

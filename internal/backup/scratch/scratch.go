@@ -22,6 +22,7 @@ import (
 // The account of Client is only in the memory of the server, so FLUSH PRIVILEGES removes it.
 type Server struct {
 	server.Client
+	Warnings  []string // about data that Replay could not get right
 	datadir   string
 	directory *os.File // datadir, for the path of the socket
 	process   *exec.Cmd
@@ -34,6 +35,9 @@ type Server struct {
 // ownPrefix begins the names of the files that the scratch server has in datadir while it runs. The
 // directory of a database has no hyphen in its name.
 const ownPrefix = "holdfast-scratch-"
+
+// temporaryDirectory is datadir, in which the programs run. MariaDB would split its full path at each colon.
+const temporaryDirectory = "."
 
 // loginUser has all privileges and no password.
 const loginUser = "holdfast-scratch"
@@ -60,6 +64,8 @@ func fixedOptions() []string {
 		// The server ignores DATA DIRECTORY and INDEX DIRECTORY, and creates all tables in datadir.
 		"--skip-symbolic-links",
 		"--innodb-buffer-pool-size=256M", "--innodb-buffer-pool-dump-at-shutdown=OFF", "--innodb-flush-log-at-trx-commit=0",
+		// A transaction that was open during the backup keeps its locks until it is rolled back, which can take hours.
+		"--innodb-lock-wait-timeout=100000000",
 		"--max-allowed-packet=1G", "--plugin-maturity=unknown",
 		"--skip-slave-start", "--relay-log=" + relayBase, "--relay-log-index=" + relayBase, "--replicate-same-server-id",
 		// By default, the replication thread replaces a table that exists, which would hide a wrong replay.
@@ -101,7 +107,7 @@ func Start(ctx context.Context, r program.Runner, datadir string) (*Server, erro
 	// After an interruption, these data are not used. MariaDB 11.8 can hang if it gets SIGTERM while it
 	// starts, and would then keep the lock of this node.
 	p := program.Program{Account: account, Dir: datadir, Stop: syscall.SIGKILL, Seal: seal, Env: []string{"TZ=:" + localZone}, Command: append([]string{
-		"mariadbd", "--defaults-file=" + filepath.Join(datadir, server.OptionFile), "--datadir=" + datadir, "--tmpdir=" + datadir,
+		"mariadbd", "--defaults-file=" + filepath.Join(datadir, server.OptionFile), "--datadir=" + datadir, "--tmpdir=" + temporaryDirectory,
 	}, fixedOptions()...)}
 	s := &Server{datadir: datadir, process: r.Prepare(ctx, p), log: &program.LineWriter{}}
 	if s.directory, err = os.Open(datadir); err != nil {

@@ -31,6 +31,23 @@ func TestDeleteBackupFiles(t *testing.T) {
 	}
 }
 
+func TestOnlyKeyServicesGetTheNetwork(t *testing.T) {
+	t.Parallel()
+	const providers = "provider_lz4=provider_lz4;provider_lzma=provider_lzma"
+	for plugins, want := range map[string]bool{
+		"": false, providers: false, providers + ";file_key_management=file_key_management": false,
+		providers + ";hashicorp_key_management=hashicorp_key_management": true,
+	} {
+		dir := t.TempDir()
+		if err := os.WriteFile(filepath.Join(dir, server.OptionFile), []byte("plugin_load="+plugins+"\n"), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if seal, err := readSeal(dir); err != nil || seal.HasNetwork != want {
+			t.Errorf("%q: %+v, %v; want the network: %v", plugins, seal, err, want)
+		}
+	}
+}
+
 func TestStopTwice(t *testing.T) {
 	s := Server{process: exec.Command("sleep", "600"), datadir: t.TempDir()}
 	if err := s.launch(program.Program{}); err != nil {

@@ -154,7 +154,7 @@ func TestEncryption(t *testing.T) {
 	}
 }
 
-// TestLimits runs itself with the limits and the umask of a strict caller, and with a long path.
+// TestLimits runs itself with the limits and the umask of a strict caller, and with a long path that has a colon.
 func TestLimits(t *testing.T) {
 	if os.Getenv("IS_LIMITED") == "" {
 		cmd := exec.CommandContext(t.Context(), "prlimit", "--nofile=200:", os.Args[0], "-test.run=^TestLimits$")
@@ -171,7 +171,7 @@ func TestLimits(t *testing.T) {
 	s.Query(t, "UPDATE shop.p SET id = -id")
 	s.backUpChanges(t)
 	defer syscall.Umask(syscall.Umask(0o077))
-	datadir := filepath.Join(t.TempDir(), strings.Repeat("long ", 30))
+	datadir := filepath.Join(t.TempDir(), strings.Repeat("long ", 30)+"12:00")
 	m, err := RestoreChain(t.Context(), store.Store{}, s.chain, datadir)
 	check(t, err)
 	restored, err := Start(t.Context(), program.Runner{}, datadir)
