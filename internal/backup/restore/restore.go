@@ -172,7 +172,7 @@ func (h Restorer) restoreFiles(ctx context.Context, p Point, directory string) e
 	entries, err := os.ReadDir(directory)
 	isNew := errors.Is(err, fs.ErrNotExist)
 	if !filepath.IsAbs(directory) || err != nil && !isNew || len(entries) > 0 {
-		return fmt.Errorf("%s is not an empty or new directory with an absolute path", directory)
+		return fmt.Errorf("%s is not an empty or new directory with an absolute path; name a new one, such as /srv/restored", directory)
 	}
 	c, err := h.readNewest(ctx)
 	if err != nil {

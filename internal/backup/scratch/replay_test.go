@@ -37,6 +37,14 @@ func TestReplay(t *testing.T) {
 		s.compare(t, s.replay(t), "SELECT * FROM mysql.event ORDER BY name;", "SHOW EVENTS FROM shop;", "SELECT id, MD5(v) FROM shop.t;")
 	})
 
+	t.Run("the numbers of joined logs repeat and go back", func(t *testing.T) {
+		s.Query(t, "CREATE TABLE shop.numbers (id INT PRIMARY KEY);")
+		s.backUp(t)
+		s.Query(t, `SET wsrep_on = 0, gtid_domain_id = 5; SET gtid_seq_no = 10; INSERT INTO shop.numbers VALUES (1);
+			SET gtid_seq_no = 10; INSERT INTO shop.numbers VALUES (2); SET gtid_seq_no = 3; INSERT INTO shop.numbers VALUES (3);`)
+		s.compare(t, s.replay(t), "SELECT id FROM shop.numbers;")
+	})
+
 	t.Run("definitions", func(t *testing.T) {
 		s.backUp(t)
 		query(t, admin, `CREATE DATABASE other; CREATE TABLE other.t (id INT PRIMARY KEY, name TEXT);
