@@ -167,9 +167,10 @@ func (g *Generator) changeAccount() []string {
 	)()...)
 }
 
-// otherSession changes the schema with settings of the session that the binary log must carry.
+// otherSession changes the schema with settings of the session that the binary log must carry. The time zone
+// is not among them: Galera runs DDL in the zone of each server, so the nodes would differ.
 func (g *Generator) otherSession() []string {
-	setting := pick(g, "time_zone = '+09:00'", "sql_mode = 'ANSI_QUOTES'", "collation_connection = latin1_swedish_ci", "foreign_key_checks = 0")
+	setting := pick(g, "sql_mode = ''", "sql_mode = 'ANSI_QUOTES'", "collation_connection = latin1_swedish_ci", "foreign_key_checks = 0")
 	return slices.Concat([]string{"SET " + setting}, pick(g, g.alterTable, g.changeRoutine, g.changeEvent, g.changeView)(),
-		[]string{"SET NAMES utf8mb4, time_zone = DEFAULT, sql_mode = DEFAULT, foreign_key_checks = 1"})
+		[]string{"SET NAMES utf8mb4, sql_mode = DEFAULT, foreign_key_checks = 1"})
 }
