@@ -194,7 +194,10 @@ func (h Restorer) prepareData(ctx context.Context, s source, r *datadir.Restorat
 	if err != nil {
 		return err
 	}
-	if err := restored.Stop(); err != nil {
+	if r.Kind == datadir.WholeCluster {
+		err = h.warnOfIdleEvents(ctx, restored.Client)
+	}
+	if err := cmp.Or(err, restored.Stop()); err != nil {
 		return err
 	}
 	if r.Kind == datadir.WholeCluster && !last.GTID.IsZero() {
