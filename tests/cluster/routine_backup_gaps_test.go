@@ -121,7 +121,7 @@ func (b backupNode) testUnsuitableLogs(t *testing.T, table, damage, repair, caus
 func (b backupNode) testOutvotedNode(t *testing.T) {
 	first := "--backup " + b.beginTable(t, "voted")
 	b.write(t, b.node, "INSERT INTO shop.voted VALUES (2)")
-	b.succeed(t, "logs")
+	b.archiveAllLogs(t)
 	// The locks delay the vote. Without maintenance, the floating IP would leave the locked servers.
 	b.run(t, b.node, "sh", "-ec", "pcs property set maintenance-mode=true; crm_resource --wait")
 	func() {
