@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 )
 
 const (
@@ -122,6 +123,7 @@ func (b backupNode) testOutvotedNode(t *testing.T) {
 	first := "--backup " + b.beginTable(t, "voted")
 	b.write(t, b.node, "INSERT INTO shop.voted VALUES (2)")
 	b.archiveAllLogs(t)
+	beforeVote := time.Now()
 	// The locks delay the vote. Without maintenance, the floating IP would leave the locked servers.
 	b.run(t, b.node, "sh", "-ec", "pcs property set maintenance-mode=true; crm_resource --wait")
 	func() {
@@ -147,7 +149,10 @@ func (b backupNode) testOutvotedNode(t *testing.T) {
 	b.run(t, b.node, "pcs", "resource", "cleanup")
 	b.write(t, b.node, "INSERT INTO shop.voted VALUES (501)")
 	b.succeed(t, "logs")
-	b.checkAlarm(t, "gap")
+	// There is no alarm yet, because the next archives of the other nodes are due.
+	if until := b.backupStatus(t).RecoverableUntil; until.After(beforeVote) {
+		t.Errorf("the writes until %v count as archived, but the logs are in doubt since %v", until, beforeVote)
+	}
 	b.checkGap(t, "voted", first, "1,2")
 	b.archiveAllLogs(t)
 	b.checkRestoredRows(t, "voted", first, "1,2,500,501")
