@@ -85,7 +85,7 @@ func (b backupNode) checkGap(t *testing.T, table, options, safe string) {
 	t.Helper()
 	out := b.fail(t, "restore table shop."+table+" --as refused "+options, "have a gap after", "--skip-gaps")
 	b.checkQuery(t, "SHOW TABLES FROM shop LIKE 'refused'", "")
-	point := regexp.MustCompile(`the last safe point is: (--backup [^\s;]+( --before [0-9-]+)?)`).FindStringSubmatch(out)
+	point := regexp.MustCompile(`the last safe point is: (--backup [^\s;]+( --before [^\s;]+)?)`).FindStringSubmatch(out)
 	if point == nil {
 		t.Fatal("the message has no last safe point")
 	}
