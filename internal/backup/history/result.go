@@ -56,6 +56,9 @@ func (r *Result) stopBefore(ctx context.Context, c candidate) error {
 	return err
 }
 
+// HasGaps reports whether transactions are missing, as the operator has allowed.
+func (r Result) HasGaps() bool { return len(r.gaps) > 0 }
+
 // NodeAt returns the node from whose logs the transaction at an offset of a file is.
 func (r Result) NodeAt(path string, offset int64) (node string) {
 	for _, o := range r.origins {

@@ -156,7 +156,7 @@ func TestUnsuitableLogs(t *testing.T) {
 			n.checkAlarms(t, "have a gap")
 			n.check(t, n.restoreTable(t, "safe", restore.Point{Backup: gap.Backup.ID, Transaction: gap.After.Next()}), false)
 			n.checkRows(t, "safe", "1,2")
-			n.check(t, n.restoreTable(t, "rest", restore.Point{SkipGaps: true}), false, "WARNING: the restored data lack")
+			n.check(t, n.restoreTable(t, "rest", restore.Point{SkipGaps: true}), false, "WARNING: the restored data lack", "an incomplete state")
 			n.checkRows(t, "rest", "1,2,4")
 
 			n.check(t, n.backUp(t), false, "was skipped: the binary logs in the store have a gap")

@@ -190,18 +190,18 @@ func (h Restorer) prepareRestore(ctx context.Context, s source, r datadir.Restor
 // prepareData writes everything that will replace the directories of the server.
 func (h Restorer) prepareData(ctx context.Context, s source, r *datadir.Restoration) error {
 	directory := r.Replacements[0].New
-	restored, last, err := h.load(ctx, s, directory)
+	restored, description, err := h.load(ctx, s, directory)
 	if err != nil {
 		return err
 	}
 	if r.Kind == datadir.WholeCluster {
+		if r.Target = description; !s.backup().GTID.IsZero() {
+			r.Target += "; from the backup " + s.backup().ID
+		}
 		err = h.warnOfIdleEvents(ctx, restored.Client)
 	}
 	if err := cmp.Or(err, restored.Stop()); err != nil {
 		return err
-	}
-	if r.Kind == datadir.WholeCluster && !last.GTID.IsZero() {
-		r.Target += "; the last transaction is " + last.String()
 	}
 	state := wsrep.Grastate{Version: "2.1", Position: bootstrap.Position{UUID: s.backup().Cluster, Seqno: s.backup().Seqno}}
 	if r.Kind == datadir.WholeCluster {

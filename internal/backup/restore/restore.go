@@ -13,9 +13,9 @@ import (
 	"time"
 
 	"holdfast/internal/backup/archive"
-	"holdfast/internal/backup/binlog"
 	"holdfast/internal/backup/catalog"
 	"holdfast/internal/backup/disk"
+	"holdfast/internal/backup/history"
 	"holdfast/internal/backup/node"
 	"holdfast/internal/backup/replay"
 	"holdfast/internal/backup/scratch"
@@ -137,13 +137,13 @@ func (s source) target() catalog.Target {
 }
 
 // load restores the data of a source into a directory, and starts a server with them. It returns
-// the last transaction that the data contain. It reads the binary logs first, so that a gap in them
+// a description of the restored state. It reads the binary logs first, so that a gap in them
 // does not show only after hours.
-func (h Restorer) load(ctx context.Context, s source, directory string) (*scratch.Server, binlog.Transaction, error) {
+func (h Restorer) load(ctx context.Context, s source, directory string) (*scratch.Server, string, error) {
 	player := replay.Player{Host: h.Host}
 	logs, err := player.Join(ctx, s.catalog, s.backup(), s.target())
 	if err != nil {
-		return nil, logs.Last, err
+		return nil, "", err
 	}
 	if s.Time.IsZero() && s.Transaction.IsZero() && len(s.catalog.Backups) > 0 {
 		h.Printf("the store has the writes until %s", catalog.FormatTime(logs.Until))
@@ -154,10 +154,21 @@ func (h Restorer) load(ctx context.Context, s source, directory string) (*scratc
 	}
 	if err == nil && logs.Count > 0 {
 		if err := transfer.AdvanceSequences(ctx, restored.Client, h.Printf); err != nil {
-			return nil, logs.Last, cmp.Or(err, restored.Stop())
+			return nil, "", cmp.Or(err, restored.Stop())
 		}
 	}
-	return restored, logs.Last, err
+	return restored, s.describe(logs), err
+}
+
+// describe returns which state the data have after a replay of the logs.
+func (s source) describe(logs history.Result) string {
+	switch {
+	case logs.Last.GTID.IsZero() || len(s.catalog.Backups) == 0:
+		return "the state of the backup " + s.backup().ID
+	case logs.HasGaps():
+		return fmt.Sprintf("an incomplete state, because of a gap in the binary logs; the last transaction is %s", logs.Last)
+	}
+	return fmt.Sprintf("%s; the last transaction is %s", s, logs.Last)
 }
 
 // readNewest archives the binary logs of this node if it can, so that the store has the last
@@ -186,12 +197,12 @@ func (h Restorer) restoreFiles(ctx context.Context, p Point, directory string) e
 		return err
 	}
 	err = disk.WithSpace(ctx, directory, s.backup().Size*11/10, func(ctx context.Context) error {
-		restored, last, err := h.load(ctx, s, directory)
+		restored, state, err := h.load(ctx, s, directory)
 		if err == nil {
 			err = restored.Stop()
 		}
 		if err == nil {
-			h.Printf("restored to %s: %s; the last transaction is %s", directory, s, last)
+			h.Printf("restored to %s: %s", directory, state)
 		}
 		return err
 	})

@@ -12,6 +12,7 @@ import (
 	"holdfast/agents/galera/wsrep"
 	"holdfast/internal/backup/catalog"
 	"holdfast/internal/backup/disk/disktest"
+	"holdfast/internal/backup/history"
 	"holdfast/internal/backup/node/nodetest"
 	"holdfast/internal/backup/status"
 	"holdfast/tests/executable"
@@ -121,6 +122,16 @@ func TestFindSourceOfOwnCluster(t *testing.T) {
 		if got := (status.Reporter{Host: h}).BackupStatus(t.Context(), c, made).Newest; got != test.newest {
 			t.Errorf("%s: the newest backup in the status is that of %q, want %q", test.name, got, test.newest)
 		}
+	}
+}
+
+// TestStateWithoutBinaryLogs: a backup that no binary logs continue must not be called the newest state.
+func TestStateWithoutBinaryLogs(t *testing.T) {
+	t.Parallel()
+	backups := []catalog.Backup{{ID: "a"}}
+	s := source{chain: backups, catalog: catalog.Catalog{Backups: backups}}
+	if got := s.describe(history.Result{}); got != "the state of the backup a" {
+		t.Error(got)
 	}
 }
 

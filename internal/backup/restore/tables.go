@@ -55,14 +55,14 @@ func (h Restorer) restoreObjects(ctx context.Context, r transfer.Request, p Poin
 		return err
 	}
 	return disk.WithSpace(ctx, h.Work, s.backup().Size*11/10, func(ctx context.Context) error {
-		copied, last, err := h.load(ctx, s, h.Directory(node.RestoredDirectory))
+		copied, state, err := h.load(ctx, s, h.Directory(node.RestoredDirectory))
 		if err != nil {
 			return err
 		}
 		if err := cmp.Or(writer.Transfer(ctx, copied.Client, r), copied.Stop()); err != nil {
 			return err
 		}
-		h.Printf("restored %s: %s; the last transaction is %s", r, s, last)
+		h.Printf("restored %s: %s", r, state)
 		return nil
 	})
 }
