@@ -133,7 +133,7 @@ func (b backupNode) testLocalTables(t *testing.T) {
 		CREATE TABLE shop.in_aria (id INT PRIMARY KEY) ENGINE=Aria; INSERT INTO shop.in_aria VALUES (1)`)
 	good := b.backUp(t, "in_myisam", "in_aria", replayed)
 	b.checkHealthy(t, "note: .*in_myisam", "note: .*in_aria")
-	b.succeed(t, "restore table shop.in_myisam --as copy", `filled on this node \(`+b.node+`\) only`)
+	b.succeed(t, "restore table shop.in_myisam --as copy", "filled on "+b.node+" only")
 
 	b.runSQL(t, b.node, "INSERT INTO shop.in_myisam SELECT seq FROM shop.seq_1_to_5000; FLUSH LOCAL TABLES")
 	b.run(t, b.node, "truncate", "--size=1000", "/var/lib/mysql/shop/in_myisam.MYD")
