@@ -43,11 +43,12 @@ func testBackupGaps(t *testing.T, f *fixture) {
 	t.Run("logs filtered", func(t *testing.T) {
 		b.testUnsuitableLogs(t, "filtered", writeOptions("binlog_ignore_db=shop"), "rm "+optionFile, "binlog_ignore_db")
 	})
+	t.Run("outvoted node", b.testOutvotedNode)
+	t.Run("different numbers", b.testDifferentNumbers)
+	// This is last, because the later backups need the key file, which only one node has.
 	t.Run("logs encrypted", func(t *testing.T) {
 		b.testUnsuitableLogs(t, "encrypted", createKeyFile+"\n"+writeOptions(keyOptions+"\nencrypt_binlog=ON"), writeOptions(keyOptions), "encrypt_binlog")
 	})
-	t.Run("outvoted node", b.testOutvotedNode)
-	t.Run("different numbers", b.testDifferentNumbers)
 }
 
 // beginTable creates a table with the row 1, and makes a backup with it. It returns the ID of the backup.

@@ -157,7 +157,7 @@ func (h Archiver) save(ctx context.Context, c catalog.Catalog, state server.LogS
 	if err != nil {
 		return errPurged
 	}
-	excluded := []string{"*.index*", "*.state", "*~", server.OldLogs, disk.RestoreDirectory, "*.sst", ".snapshot"}
+	excluded := []string{"*.index*", "*.idx", "*.state", "*~", server.OldLogs, disk.RestoreDirectory, "*.sst", ".snapshot"}
 	for _, file := range files[:first] {
 		excluded = append(excluded, filepath.Base(file))
 	}

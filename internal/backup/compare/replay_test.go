@@ -120,7 +120,7 @@ func restore(t *testing.T, chain []catalog.Backup) *scratch.Server {
 func closedLogs(t *testing.T, node *mariadbtest.Server) []string {
 	t.Helper()
 	node.Query(t, "SET wsrep_sync_wait = 1; SELECT 1; FLUSH LOCAL BINARY LOGS")
-	logs, err := filepath.Glob(node.Directory + "/logs/holdfast.0*")
+	logs, err := filepath.Glob(node.Directory + "/logs/holdfast.*[0-9]")
 	check(t, err)
 	return logs[:len(logs)-1]
 }

@@ -52,7 +52,7 @@ func cutName(data []byte) (name string, rest []byte) {
 // columnsQuery counts the columns of a table, with the hidden ones for system versioning and for long unique keys.
 const columnsQuery = `SELECT COUNT(*)
 	+ (SELECT 2 * COUNT(*) FROM information_schema.TABLES WHERE %[1]s AND TABLE_TYPE = 'SYSTEM VERSIONED') - 2 * SUM(GENERATION_EXPRESSION <=> 'ROW START')
-	+ (SELECT COUNT(DISTINCT INDEX_NAME) FROM information_schema.STATISTICS WHERE %[1]s AND INDEX_TYPE = 'HASH')
+	+ (SELECT COUNT(DISTINCT INDEX_NAME) FROM information_schema.STATISTICS WHERE %[1]s AND INDEX_TYPE = 'HASH' AND NON_UNIQUE = 0 AND INDEX_NAME <> 'PRIMARY')
 	FROM information_schema.COLUMNS WHERE %[1]s AND (SELECT MAX(ENGINE) FROM information_schema.TABLES WHERE %[1]s) = 'InnoDB'`
 
 // compareColumns returns a warning for each table that has other columns than its last logged rows.

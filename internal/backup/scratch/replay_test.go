@@ -80,7 +80,7 @@ func TestReplay(t *testing.T) {
 
 	t.Run("a table with other columns than its rows gets a warning", func(t *testing.T) {
 		s.Query(t, `CREATE DATABASE wide; USE wide; CREATE TABLE lacking (id INT PRIMARY KEY); CREATE TABLE altered (id INT PRIMARY KEY); CREATE TABLE HIDDEN (id INT); CREATE SEQUENCE seq NOCACHE;
-			CREATE TABLE hidden (id INT PRIMARY KEY, a TEXT UNIQUE, b INT AS (id), c INT INVISIBLE, FULLTEXT (a), KEY (c) USING HASH) WITH SYSTEM VERSIONING;
+			CREATE TABLE hidden (id INT, PRIMARY KEY (id) USING HASH, d INT, UNIQUE (d) USING HASH, a TEXT UNIQUE, b INT AS (id), c INT INVISIBLE, FULLTEXT (a), KEY (c) USING HASH) WITH SYSTEM VERSIONING;
 			CREATE TABLE named (id INT PRIMARY KEY, s TIMESTAMP(6) AS ROW START, e TIMESTAMP(6) AS ROW END, PERIOD FOR SYSTEM_TIME (s, e)) WITH SYSTEM VERSIONING;
 			SET @columns = (SELECT GROUP_CONCAT('c', seq, ' INT') FROM seq_1_to_300); EXECUTE IMMEDIATE CONCAT('CREATE TABLE many (id INT PRIMARY KEY, ', @columns, ')');`)
 		s.backUp(t)

@@ -164,11 +164,11 @@ func (s servers) testChangedRows(t *testing.T) {
 }
 
 func (s servers) testStrictMode(t *testing.T) {
-	s.backup.Query(t, `CREATE DATABASE loose; USE loose; SET innodb_strict_mode = OFF, @columns = (SELECT GROUP_CONCAT('c', seq, ' VARCHAR(60)') FROM seq_1_to_60);
+	s.backup.Query(t, `CREATE DATABASE lenient; USE lenient; SET innodb_strict_mode = OFF, @columns = (SELECT GROUP_CONCAT('c', seq, ' VARCHAR(60)') FROM seq_1_to_60);
 		EXECUTE IMMEDIATE CONCAT('CREATE TABLE t (id INT PRIMARY KEY, ', @columns, ')'); INSERT INTO t (id) VALUES (1)`)
-	t.Cleanup(func() { s.backup.Query(t, "DROP DATABASE loose") })
-	s.refuse(t, "", []string{"database", "loose"}, "Row size too large", "run on every node: SET GLOBAL innodb_strict_mode = OFF")
+	t.Cleanup(func() { s.backup.Query(t, "DROP DATABASE lenient") })
+	s.refuse(t, "", []string{"database", "lenient"}, "Row size too large", "run on every node: SET GLOBAL innodb_strict_mode = OFF")
 	s.setGlobal(t, "innodb_strict_mode=OFF")
-	s.restore(t, "", "database", "loose")
-	s.checkSame(t, "SELECT * FROM loose.t")
+	s.restore(t, "", "database", "lenient")
+	s.checkSame(t, "SELECT * FROM lenient.t")
 }
