@@ -186,7 +186,7 @@ func (b backupNode) checkAlarm(t *testing.T, pattern string) string {
 }
 
 // checkReports checks that status ends with an exit status, and that crmbridge agrees with it. It asks
-// crmbridge first, because an alert must not depend on somebody who runs status.
+// crmbridge first, because an alert must not depend on a call of status.
 func (b backupNode) checkReports(t *testing.T, exitStatus int, patterns []string) string {
 	t.Helper()
 	doctor, _ := b.Exec(t.Context(), b.node, "crmbridge", "doctor", "--output", "json") // it fails if it finds an error

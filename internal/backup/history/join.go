@@ -128,7 +128,7 @@ func (j *joiner) copySegment(ctx context.Context, segment catalog.Segment, isLas
 		if err := j.output.write(next.source, next.Transaction); err != nil {
 			return false, err
 		}
-		next.source.take()
+		next.source.advance()
 		if at.GTID.Seqno = next.position.Number; next.Seqno > 0 {
 			at.Last, j.recent = next.position, nil
 		} else if next.IsDDL {

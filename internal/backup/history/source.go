@@ -39,7 +39,7 @@ type source struct {
 	// restarted is when the server has started since read.Last, so that its numbers may have drifted; zero if it has not.
 	restarted time.Time
 
-	read catalog.Cursor     // after the transactions that were taken
+	read catalog.Cursor     // after the transactions that were passed
 	head binlog.Transaction // the next one; zero: it is not read yet
 }
 
@@ -174,8 +174,8 @@ func (s *source) peek(ctx context.Context) (binlog.Transaction, bool, error) {
 	return s.head, !s.head.GTID.IsZero() && s.head.GTID.Seqno <= s.logs.To.Seqno, nil
 }
 
-// take moves past the transaction that peek has returned.
-func (s *source) take() {
+// advance moves past the transaction that peek has returned.
+func (s *source) advance() {
 	if s.read.GTID = s.head.GTID; s.head.Seqno > 0 {
 		s.read.Last, s.restarted = s.head.Position(), time.Time{}
 	}
@@ -194,7 +194,7 @@ func (s *source) seek(ctx context.Context, c catalog.Cursor) (uint64, error) {
 		case !c.IsAfter(t.Position(), s.read.Last):
 			return min(c.Limit(s.read.Last), t.GTID.Seqno-1), nil
 		}
-		s.take()
+		s.advance()
 	}
 }
 
@@ -204,7 +204,7 @@ func (s *source) skip(ctx context.Context, written []binlog.Transaction) (number
 	t, ok, err := s.peek(ctx)
 	for ; ok && slices.ContainsFunc(written, t.IsSame); t, ok, err = s.peek(ctx) {
 		number = t.GTID.Seqno
-		s.take()
+		s.advance()
 	}
 	return number, err
 }

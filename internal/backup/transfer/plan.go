@@ -112,7 +112,7 @@ func (p *plan) choose() error {
 	temporaries := map[server.TableName]server.TableName{}
 	for _, database := range databasesOf(p.Names) {
 		for _, e := range p.source[database].entries {
-			if !p.wants(e) {
+			if !p.isRequested(e) {
 				continue
 			}
 			o := &object{entry: e, target: p.target(e.name)}
@@ -126,8 +126,8 @@ func (p *plan) choose() error {
 	return nil
 }
 
-// wants reports whether an object of the backup is to be restored.
-func (p *plan) wants(e entry) bool {
+// isRequested reports whether an object of the backup is to be restored.
+func (p *plan) isRequested(e entry) bool {
 	target := p.target(e.name)
 	switch {
 	case isTemporary(e.owner().Table):
