@@ -92,6 +92,9 @@ func (p Proof) String() string {
 	return fmt.Sprintf("proven: counted %d of %d tables", p.Counted, p.Tables)
 }
 
+// Room returns the free space that a copy or a restore of the backup needs, in bytes.
+func (b Backup) Room() int64 { return b.Size * 11 / 10 }
+
 // Cursor returns the point in the binary logs at which the backup ends.
 func (b Backup) Cursor() Cursor {
 	if b.GTID.IsZero() {

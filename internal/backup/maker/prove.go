@@ -77,7 +77,7 @@ func (h Maker) proveCopy(ctx context.Context, chain []catalog.Backup, use func(c
 	// The server outlives WithSpace, and ends with the context of the caller.
 	serverContext, endServer := context.WithCancelCause(ctx)
 	defer endServer(nil)
-	err := disk.WithSpace(ctx, h.Work, b.Size*11/10, func(ctx context.Context) error {
+	err := disk.WithSpace(ctx, h.Work, b.Room(), func(ctx context.Context) error {
 		defer context.AfterFunc(ctx, func() { endServer(context.Cause(ctx)) })()
 		m, err := scratch.RestoreChain(ctx, h.Store, chain, dir)
 		if err == nil {
@@ -124,7 +124,7 @@ func (h Maker) proveLogs(ctx context.Context, c catalog.Catalog, base, b catalog
 		return judge(r, err)
 	}
 	r.Transactions = logs.Count
-	err = disk.WithSpace(ctx, h.Work, max(base.Size, b.Size)*11/10, func(ctx context.Context) error {
+	err = disk.WithSpace(ctx, h.Work, max(base.Room(), b.Room()), func(ctx context.Context) error {
 		s, err := player.Load(ctx, chain, logs, dir)
 		if err != nil {
 			return err

@@ -109,7 +109,7 @@ func (h Maker) makeCopy(ctx context.Context, o Options, state server.State, next
 	dir := h.Directory(node.CopyDirectory)
 	copyData := func(ctx context.Context) error { return h.Server.CopyData(ctx, dir, l, &b, next.Backup) }
 	// The proof needs room for all data, also after an incremental copy.
-	err = disk.WithSpace(ctx, h.Work, b.Size*11/10, func(ctx context.Context) error {
+	err = disk.WithSpace(ctx, h.Work, b.Room(), func(ctx context.Context) error {
 		if o.Here {
 			return copyData(ctx)
 		}

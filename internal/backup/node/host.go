@@ -126,7 +126,7 @@ func (h Host) OwnCluster(ctx context.Context) string {
 	if _, err := os.Stat(filepath.Join(l.Datadir, server.MarkerFile)); err != nil {
 		return ""
 	}
-	uuid, _, err := h.Server.ReadCluster(ctx, l.Datadir)
+	uuid, err := h.Server.ReadCluster(ctx, l.Datadir)
 	if err != nil || (bootstrap.Position{UUID: uuid}).IsNone() {
 		return ""
 	}

@@ -178,7 +178,7 @@ func (h Restorer) prepareRestore(ctx context.Context, s source, r datadir.Restor
 		err = errors.Join(err, os.MkdirAll(filepath.Dir(replacement.New), 0o711))
 	}
 	if err == nil {
-		err = disk.WithSpace(ctx, filepath.Dir(r.Replacements[0].New), s.backup().Size*11/10, func(ctx context.Context) error { return h.prepareData(ctx, s, &r) })
+		err = disk.WithSpace(ctx, filepath.Dir(r.Replacements[0].New), s.backup().Room(), func(ctx context.Context) error { return h.prepareData(ctx, s, &r) })
 	}
 	if err != nil {
 		return cmp.Or(err, h.Discard(r))

@@ -196,7 +196,7 @@ func (h Restorer) restoreFiles(ctx context.Context, p Point, directory string) e
 	if err := os.MkdirAll(directory, 0o700); err != nil {
 		return err
 	}
-	err = disk.WithSpace(ctx, directory, s.backup().Size*11/10, func(ctx context.Context) error {
+	err = disk.WithSpace(ctx, directory, s.backup().Room(), func(ctx context.Context) error {
 		restored, state, err := h.load(ctx, s, directory)
 		if err == nil {
 			err = restored.Stop()

@@ -54,7 +54,7 @@ func (h Restorer) restoreObjects(ctx context.Context, r transfer.Request, p Poin
 	if err != nil {
 		return err
 	}
-	return disk.WithSpace(ctx, h.Work, s.backup().Size*11/10, func(ctx context.Context) error {
+	return disk.WithSpace(ctx, h.Work, s.backup().Room(), func(ctx context.Context) error {
 		copied, state, err := h.load(ctx, s, h.Directory(node.RestoredDirectory))
 		if err != nil {
 			return err

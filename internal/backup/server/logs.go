@@ -40,7 +40,7 @@ func (c Client) ReadLogState(ctx context.Context) (s LogState, err error) {
 	state, stateError := c.ReadState(ctx)
 	if stateError != nil {
 		if s.Layout, err = c.ReadLayout(ctx); err == nil {
-			s.Cluster, _, err = c.ReadCluster(ctx, s.Datadir)
+			s.Cluster, err = c.ReadCluster(ctx, s.Datadir)
 		}
 		if err == nil && (bootstrap.Position{UUID: s.Cluster}).IsNone() {
 			err = errOutvoted

@@ -1,7 +1,6 @@
 package server
 
 import (
-	"context"
 	"fmt"
 	"regexp"
 	"strconv"
@@ -101,13 +100,4 @@ func QuoteName(name string) string { return "`" + strings.ReplaceAll(name, "`", 
 // QuoteText returns a text for statements, in quotes.
 func QuoteText(text string) string {
 	return "'" + strings.NewReplacer(`\`, `\\`, "'", "''").Replace(text) + "'"
-}
-
-// Exists reports whether the server has a table or view with this name.
-func (c Client) Exists(ctx context.Context, n TableName) (bool, error) {
-	rows, err := c.Query(ctx, "SELECT 1 FROM information_schema.TABLES WHERE TABLE_SCHEMA = "+QuoteText(n.Database)+" AND TABLE_NAME = "+QuoteText(n.Table)+";")
-	if err != nil {
-		return false, fmt.Errorf("look for the table %s: %w", n, err)
-	}
-	return len(rows) > 0, nil
 }

@@ -14,18 +14,17 @@ import (
 	"holdfast/internal/program"
 )
 
-// ReadCluster returns the UUID of the Galera cluster to which the data of this node belong, and
-// whether the server runs.
-func (c Client) ReadCluster(ctx context.Context, datadir string) (uuid string, isRunning bool, err error) {
+// ReadCluster returns the UUID of the Galera cluster to which the data of this node belong.
+func (c Client) ReadCluster(ctx context.Context, datadir string) (string, error) {
 	if state, err := c.ReadState(ctx); err == nil {
-		return state.Cluster(), true, nil
+		return state.Cluster(), nil
 	}
 	text, err := os.ReadFile(filepath.Join(datadir, "grastate.dat"))
 	if err != nil {
-		return "", false, fmt.Errorf("read the cluster UUID of the data on this node: %w", err)
+		return "", fmt.Errorf("read the cluster UUID of the data on this node: %w", err)
 	}
 	grastate, err := wsrep.ParseGrastate(text)
-	return grastate.Position.UUID, false, err
+	return grastate.Position.UUID, err
 }
 
 // queryTime limits a short statement.
@@ -47,7 +46,7 @@ func (c Client) Query(ctx context.Context, statements string) ([][]string, error
 	return c.QueryLong(ctx, statements)
 }
 
-// QueryLong is query for statements that may take hours.
+// QueryLong is Query for statements that may take hours.
 func (c Client) QueryLong(ctx context.Context, statements string) ([][]string, error) {
 	out, err := c.Run(ctx, program.Program{Command: c.Command("--batch", "--skip-column-names"), Stdin: strings.NewReader(statements)})
 	if err != nil {
