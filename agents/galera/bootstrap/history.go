@@ -105,7 +105,10 @@ func BypassRecords(nodes []Node, winner string, view View, bypassed []string) ma
 		record.NeedsSST = record.NeedsSST || w.mayHavePartOfDDL() && !n.Denied
 		records[n.Name] = record
 	}
-	records[winner] = History{UUID: uuid, Joining: !w.isViewCurrent(uuid)}
+	// The start hides gvwstate.dat, so only the mark still shows that the data lack the last view. But
+	// denied data with the mark would count as the rest of a state transfer.
+	lacksLastView := !w.Denied && max(w.View.Seqno, view.Seqno) > w.Position.Seqno
+	records[winner] = History{UUID: uuid, Joining: !w.isViewCurrent(uuid) || lacksLastView}
 	return records
 }
 

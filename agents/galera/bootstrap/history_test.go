@@ -53,3 +53,23 @@ func TestBypassRecordsAfterRestoredCIB(t *testing.T) {
 		t.Errorf("BypassRecords = %v; want %v", got, want)
 	}
 }
+
+// An operator chose db1 at 5, and later db2, which crashed before it stored its view 9. Now db2 is elected, and its
+// server fails before its first view. gvwstate.dat is gone then, so db2 reports view 7, from before both choices.
+// This view must not count as a proof that db1 has joined again.
+func TestOlderViewAfterFailedBootstrap(t *testing.T) {
+	a := uuidOf("a")
+	received := View{Seqno: 9, Members: []string{"db2"}}
+	for name, c := range map[string]struct{ reported, chosen View }{"elected": {reported: received}, "chosen": {chosen: received}} {
+		nodes := []Node{
+			{Name: "db1", State: Online, Reported: true, Position: Position{UUID: a, Seqno: 28}, History: History{UUID: a, Bypassed: true, BypassedAt: 5}},
+			{Name: "db2", State: Online, Reported: true, Position: Position{UUID: a, Seqno: 8}, History: History{UUID: a}, View: c.reported},
+		}
+		records := BypassRecords(nodes, "db2", c.chosen, []string{"db1"})
+		nodes[0].History, nodes[1].History = records["db1"], records["db2"]
+		nodes[1].View = View{Seqno: 7, Members: []string{"db1", "db2"}}
+		if d := Decide(nodes, Conditions{Quorate: true}); d.Node == "db1" || len(d.Excluded) != 1 {
+			t.Errorf("%s: want the data of db1 excluded, got\n%s", name, formatDecision(d))
+		}
+	}
+}

@@ -21,7 +21,7 @@ func TestRandomSchedules(t *testing.T) {
 		for _, seed := range []uint64{i, first + i} {
 			c := runSchedule(seed, false)
 			if c.failure != "" {
-				t.Fatalf("seed %d:\n%s", seed, strings.Join(runSchedule(seed, true).trace, "\n"))
+				t.Fatalf("%s\nseed %d", strings.Join(runSchedule(seed, true).trace, "\n"), seed)
 			}
 			elections += c.elections
 		}
