@@ -10,6 +10,7 @@ import (
 
 	"holdfast/agents/galera/bootstrap"
 	"holdfast/internal/backup/catalog"
+	"holdfast/internal/cluster/state"
 	"holdfast/internal/crm"
 	"holdfast/internal/program"
 )
@@ -107,10 +108,13 @@ func lockElement(node string) string {
 	return fmt.Sprintf(`<cluster_property_set id="%s"><nvpair id="%s-node" name="%s" value="%s"/></cluster_property_set>`, lockID, lockID, lockID, node)
 }
 
-// property returns a property of the cluster; "" if it is not set or cannot be read.
-func (c Cluster) property(ctx context.Context, name string) string {
-	out, _ := c.Run(ctx, program.Program{Command: []string{"crm_attribute", "--type", "crm_config", "--name", name, "--query", "--quiet"}})
-	return strings.TrimSpace(out)
+// configuration returns Pacemaker's configuration, which has the lock and the turn of holdfast-cluster.
+func (c Cluster) configuration(ctx context.Context) (state.CIB, error) {
+	out, err := c.Run(ctx, program.Program{Command: []string{"cibadmin", "--query"}})
+	if err != nil {
+		return state.CIB{}, fmt.Errorf("find out whether another backup or a change of the cluster runs: %w", err)
+	}
+	return state.ParseCIB(out)
 }
 
 // BusyError is the reason why this node has to wait for another one. That is no failure.
@@ -139,11 +143,12 @@ func (c Cluster) AcquireLock(ctx context.Context) error {
 
 // checkNoChange returns a BusyError while a node has the turn of holdfast-cluster.
 func (c Cluster) checkNoChange(ctx context.Context) error {
-	node := c.property(ctx, "holdfast-turn")
-	if node == "" {
-		return nil
+	cib, err := c.configuration(ctx)
+	turn := cib.Turn()
+	if err != nil || turn.Node == "" {
+		return err
 	}
-	change := "holdfast-cluster " + c.property(ctx, "holdfast-change")
+	node, change := turn.Node, "holdfast-cluster "+turn.Change
 	return BusyError(change + " has not finished on " + node + "; wait for it, or if it was interrupted, run " + change + " on " + node +
 		" again. To give it up, run: holdfast-cluster abort")
 }
@@ -154,7 +159,11 @@ func (c Cluster) createLock(ctx context.Context) error {
 	if err == nil {
 		return nil
 	}
-	holder := c.property(ctx, lockID)
+	cib, readErr := c.configuration(ctx)
+	if readErr != nil {
+		return readErr
+	}
+	holder := cib.BackupNode()
 	switch holder {
 	case "":
 		return fmt.Errorf("set the cluster-wide backup lock: %w", err)

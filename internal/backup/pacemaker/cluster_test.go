@@ -1,12 +1,17 @@
 package pacemaker
 
 import (
+	"errors"
+	"os"
+	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 
 	"holdfast/agents/galera/bootstrap"
 	"holdfast/internal/backup/catalog"
 	"holdfast/internal/crm"
+	"holdfast/tests/executable"
 )
 
 func TestNodes(t *testing.T) {
@@ -38,5 +43,28 @@ func TestRecordedUUID(t *testing.T) {
 	}
 	if uuid, err := recordedUUID(nodes[:1], permanent, "galera-history"); err == nil {
 		t.Errorf("%q without a promoted node", uuid)
+	}
+}
+
+// A query that fails must not count as "no node has the turn".
+func TestLockNeedsAnAnswer(t *testing.T) {
+	for name, c := range map[string]struct {
+		query, want string
+		isBusy      bool
+	}{
+		"no answer": {"echo timer expired >&2; exit 124", "timer expired", false},
+		"a turn": {`echo '<cib><configuration><crm_config><cluster_property_set><nvpair name="holdfast-turn" value="db2"/>
+			<nvpair name="holdfast-change" value="upgrade"/></cluster_property_set></crm_config></configuration></cib>'`,
+			"holdfast-cluster upgrade has not finished on db2", true},
+	} {
+		created := filepath.Join(t.TempDir(), "created")
+		executable.Replace(t, "cibadmin", "[ $1 = --query ] || exec touch "+created+"\n"+c.query)
+		err := Cluster{Node: "db1"}.AcquireLock(t.Context())
+		if err == nil || !strings.Contains(err.Error(), c.want) || errors.As(err, new(BusyError)) != c.isBusy {
+			t.Errorf("%s: %v; want %q", name, err, c.want)
+		}
+		if _, err := os.Stat(created); err == nil {
+			t.Errorf("%s: the lock was taken", name)
+		}
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"holdfast/internal/backup/datadir"
+	"holdfast/internal/cluster/state"
 	"holdfast/internal/crm"
 	"holdfast/internal/program"
 )
@@ -84,7 +85,7 @@ func (c Cluster) IsDisabled(ctx context.Context, kind datadir.Kind) (bool, error
 	defer cancel()
 	if kind == datadir.ThisNode {
 		permanent, err := c.pacemaker.Permanent(ctx)
-		return slices.Contains([]string{"on", "true", "yes", "y", "1"}, strings.ToLower(permanent[c.Node]["standby"])), err
+		return state.IsTrue(permanent[c.Node]["standby"]), err
 	}
 	name, err := c.resource(ctx)
 	if err != nil {
