@@ -100,3 +100,18 @@ func Parse(text string) (Value, error) {
 	}
 	return Value{}, fmt.Errorf("the fitness %q is not of the form LEVEL CAUSE SINCE", text)
 }
+
+// Read returns the fitness in the attribute text. If that is empty or has an unknown format, the flags decide, which
+// an agent of release 0.1 publishes alone.
+func Read(text string, isUnfit, isUnfitForReading bool) Value {
+	v, err := Parse(text)
+	switch {
+	case err == nil && v.Level != Good:
+		return v
+	case isUnfit:
+		return Value{Level: Unfit}
+	case isUnfitForReading:
+		return Value{Level: Usable, Cause: Lagging}
+	}
+	return Value{}
+}

@@ -28,16 +28,7 @@ func (o Of) FitnessChanges(v fitness.Verdict) []crm.Change {
 
 // ReadFitness returns the fitness that a node has published. An older agent publishes only the flags and the reason.
 func (o Of) ReadFitness(all crm.Attributes) fitness.Value {
-	v, err := fitness.Parse(o.Value(all, Fitness))
-	switch {
-	case err == nil && v.Level != fitness.Good:
-		return v
-	case o.Value(all, Unfit) != "":
-		return fitness.Value{Level: fitness.Unfit}
-	case o.Value(all, UnfitForReading) != "":
-		return fitness.Value{Level: fitness.Usable, Cause: fitness.Lagging}
-	}
-	return fitness.Value{}
+	return fitness.Read(o.Value(all, Fitness), o.Value(all, Unfit) != "", o.Value(all, UnfitForReading) != "")
 }
 
 // IsNonPrimary reports whether the node has published that its server is outside of the primary component. Without

@@ -98,16 +98,10 @@ func (c Cluster) HasFloatingIP(node string) bool {
 	return slices.ContainsFunc(c.Instances, func(i crm.Instance) bool { return i.Resource == VIP && i.Node == node })
 }
 
-// Fitness returns the fitness that the agent of a node has published, and the reason for people. An agent of release
-// 0.1 publishes only flags.
+// Fitness returns the fitness that the agent of a node has published, and the reason for people.
 func (c Cluster) Fitness(node string) (fitness.Value, string) {
 	text := c.Attribute(node, Galera+fitness.AttributeSuffix)
-	value, _ := fitness.Parse(text) // the flags stand in for an unknown format
-	if value.Level == fitness.Good && c.Attribute(node, "galera-unfit") != "" {
-		value.Level = fitness.Unfit
-	} else if value.Level == fitness.Good && c.Attribute(node, "galera-unfit-for-reading") != "" {
-		value.Level = fitness.Usable
-	}
+	value := fitness.Read(text, c.Attribute(node, "galera-unfit") != "", c.Attribute(node, "galera-unfit-for-reading") != "")
 	return value, cmp.Or(c.Attribute(node, "galera-state"), text)
 }
 
