@@ -67,7 +67,10 @@ func (t Task) requireNoOperator(o *state.Observation, c state.Cluster) step.Plan
 func (t Task) endStandby(o *state.Observation, c state.Cluster) step.Plan {
 	turn := c.Turn()
 	report, hasAnswered := o.Reports(state.Health)[turn.Node]
+	leaving, isRemoval := strings.CutPrefix(turn.Change, "remove ")
 	switch {
+	case isRemoval && c.IsInStandby(leaving):
+		return step.Sayf("%s stays in standby; to finish its removal, run: holdfast-cluster %s. To keep it, add it to NODES on every node again, and run holdfast-cluster setup and pcs node unstandby %[1]s", leaving, turn.Change)
 	case !c.IsInStandby(turn.Node):
 		return nil
 	case turn.Change == releaseAction || report.IsHalfInstalled:

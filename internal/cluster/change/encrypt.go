@@ -152,6 +152,6 @@ func (t Task) requireOwnCertificates(o *state.Observation) step.Plan {
 	case plan.OtherCertificates:
 		return step.Failf("another option file sets the certificates, so you must renew them yourself: %s", list(o.OtherCertificates()))
 	default:
-		return step.Failf("the servers run with ENCRYPTION=%s; run holdfast-cluster encrypt on every node first", name)
+		return step.Failf("the servers run with ENCRYPTION=%s; first run: holdfast-cluster encrypt --all", name)
 	}
 }

@@ -66,7 +66,7 @@ func TestChangeOfTheEncryptionIsRejected(t *testing.T) {
 			delete(m.files, state.CertificateFile)
 			m.answers[certificateUnit] = state.Result{}
 		}, state.CertificateFile + " does not exist"},
-		{"rekey without encryption", "rekey", offerSecret, "the servers run with ENCRYPTION=no; run holdfast-cluster encrypt"},
+		{"rekey without encryption", "rekey", offerSecret, "the servers run with ENCRYPTION=no; first run: holdfast-cluster encrypt --all"},
 		{"renew without encryption", "renew", func(*machine) {}, "the servers run with ENCRYPTION=no"},
 		{"renew of other certificates", "renew", otherKey, "you must renew them yourself"},
 	} {

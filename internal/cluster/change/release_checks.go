@@ -37,10 +37,10 @@ func (r release) requireEqualPackages(o *state.Observation, c state.Cluster) ste
 	}
 	for _, node := range r.remaining {
 		if c.Permanent(node, "holdfast-packages") != o.VersionsText() {
-			return step.Failf("%s may have older packages than %s; first run on every node: holdfast-cluster upgrade", node, r.Node)
+			return step.Failf("%s may have older packages than %s; first run: holdfast-cluster upgrade --all", node, r.Node)
 		}
 	}
-	return step.If(len(o.Updates().Pending) > 0, step.Failf("updates of Debian 12 are not installed on %s; first run on every node: holdfast-cluster upgrade", r.Node))
+	return step.If(len(o.Updates().Pending) > 0, step.Failf("updates of Debian 12 are not installed on %s; first run: holdfast-cluster upgrade --all", r.Node))
 }
 
 // requireCaches compares the caches of the other servers, which are the donors, with the writes during the absence: at
@@ -70,7 +70,7 @@ func (r release) requireCache(donor *state.Server, node string, rate int64) step
 	case rate*seconds <= donor.CacheSize:
 		return nil
 	}
-	remedy := fmt.Sprintf("on every node, set GCACHE_SIZE=%dM, and run holdfast-cluster prepare and holdfast-cluster restart", rate*seconds>>20+1)
+	remedy := fmt.Sprintf("on every node, set GCACHE_SIZE=%dM, and run holdfast-cluster prepare; then run: holdfast-cluster restart --all", rate*seconds>>20+1)
 	if len(r.upgraded) > 0 {
 		remedy = fmt.Sprintf("upgrade %s when the cluster writes at most %d KB/s", r.Node, donor.CacheSize/seconds>>10)
 	}

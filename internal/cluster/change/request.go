@@ -186,7 +186,7 @@ func (f follower) next(o *state.Observation) step.Plan {
 	case r.ID == f.id:
 		end = step.Sequence(closeRequest(c.CIB), end)
 	case len(unfinished) > 0:
-		end = step.Failf("holdfast-cluster %s was aborted before %s had finished", f.Action, list(unfinished))
+		end = step.Failf("holdfast-cluster %s was aborted before %s had finished, unless you have finished it there without --all", f.Action, list(unfinished))
 	}
 	return step.Sequence(step.Sequence(news...), step.Sequence(failures...), end)
 }

@@ -157,6 +157,7 @@ func TestAbort(t *testing.T) {
 		{"dry run", "abort --dry-run", func(*machine) {}, "", "", true},
 		{"incomplete packages", "abort", func(m *machine) { m.isHalfInstalled = true }, "run there: holdfast-cluster upgrade, and then: pcs node unstandby db2", "", true},
 		{"release upgrade", "abort", func(m *machine) { m.giveTurn("db2", releaseAction) }, "its packages may be incomplete", "", true},
+		{"removal", "abort", func(m *machine) { m.giveTurn("db1", "remove db2") }, "db2 stays in standby; to finish its removal", "", true},
 		{"lost node", "abort", (*machine).switchOff, "when it can serve, run: pcs node unstandby db2", "", true},
 		{"running command", "abort --force", func(m *machine) {
 			m.transient["galera-stopping"] = "true"

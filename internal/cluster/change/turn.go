@@ -49,7 +49,11 @@ func runningBackup(o *state.Observation, c state.Cluster) string {
 		return ""
 	}
 	report, hasAnswered := o.Reports(state.Activity)[node]
-	return reasonIf(!hasAnswered || report.IsBackingUp, "holdfast-backup makes or restores a backup on "+node)
+	reason := "holdfast-backup makes or restores a backup on " + node
+	if !hasAnswered {
+		return reason + ", or was killed; then its next run there releases the lock"
+	}
+	return reasonIf(report.IsBackingUp, reason)
 }
 
 // endTurn ends the turn of a node, but not that of a node that was faster.
@@ -74,7 +78,7 @@ func hasEnded(o *state.Observation, turn state.Turn) bool {
 }
 
 func notFinished(turn state.Turn) string {
-	return fmt.Sprintf("%s has not finished holdfast-cluster %s; run that command on %[1]s again, and then repeat this one", turn.Node, turn.Change)
+	return fmt.Sprintf("%s has not finished holdfast-cluster %s; run that command on %[1]s again, and then repeat this one. To give it up, run: holdfast-cluster abort", turn.Node, turn.Change)
 }
 
 // setTurnProperty stores a value that ends with the turn.

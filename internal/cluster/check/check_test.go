@@ -144,7 +144,7 @@ func TestMachine(t *testing.T) {
 	})
 	checkRows(t, "updates", []row{
 		{"other updates", "", prints("apt-get", "Inst bash [1] (2 Debian:12.15/oldstable [amd64])\n"), ""},
-		{"security", "", prints("apt-get", fmt.Sprintf(security, "openssl")), "not installed: openssl; run holdfast-cluster upgrade on every node"},
+		{"security", "", prints("apt-get", fmt.Sprintf(security, "openssl")), "not installed: openssl; run: holdfast-cluster upgrade --all"},
 		{"many", "", all(stops(state.Pacemaker), prints("apt-get", fmt.Sprintf(strings.Repeat(security, 5), "a", "b", "c", "d", "e"))), "a b c and 2 more; run: apt-get upgrade"},
 		{"old libraries", "", all(prints("pidof", "7\n"), writes("/proc/7/maps", "7f r-xp /usr/lib/libssl.so.3 (deleted)\n")), "still use the old version of an upgraded library"},
 		{"old lists", "", func(m *machine) {

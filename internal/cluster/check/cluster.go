@@ -62,9 +62,9 @@ func (c *checker) whyNotNotified(running string) string {
 	const option, notify = "wsrep_notify_cmd", "/usr/lib/holdfast/notify"
 	switch configured := c.o.Options().Get(option); {
 	case configured == "":
-		return "its option files have no wsrep_notify_cmd; run holdfast-cluster prepare, and then on every node: holdfast-cluster restart"
+		return "its option files have no wsrep_notify_cmd; run holdfast-cluster prepare, and then: holdfast-cluster restart --all"
 	case running != configured:
-		return "its server was started without wsrep_notify_cmd=" + configured + "; run on every node: holdfast-cluster restart"
+		return "its server was started without wsrep_notify_cmd=" + configured + "; run: holdfast-cluster restart --all"
 	case running != notify:
 		return fmt.Sprintf(`%s sets wsrep_notify_cmd=%s; let that script run %s "$@", and restart the server`, c.o.FileWith(option), running, notify)
 	}

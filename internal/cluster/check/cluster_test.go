@@ -53,7 +53,7 @@ func TestTakeover(t *testing.T) {
 		{"before setup", "", func(m *machine) { m.Replace(&m.CIB, "early_takeover", "other") }, "the resource vip lacks early_takeover=true; run: holdfast-cluster setup"},
 		{"socket", "", stops("holdfast-takeover.socket"), "because holdfast-takeover.socket is not active; run systemctl start"},
 		{"before prepare", "", all(leaves("db1"), prints(query, "\n"), editsOwnFile("\nwsrep_notify_cmd", "\n#")), "its option files have no wsrep_notify_cmd; run holdfast-cluster prepare"},
-		{"before the restart", "", all(leaves("db1"), prints(query, "\n")), "started without wsrep_notify_cmd=/usr/lib/holdfast/notify; run on every node: holdfast-cluster restart"},
+		{"before the restart", "", all(leaves("db1"), prints(query, "\n")), "started without wsrep_notify_cmd=/usr/lib/holdfast/notify; run: holdfast-cluster restart --all"},
 		{"own script", "", all(leaves("db1"), script), `80-local.cnf sets wsrep_notify_cmd=/root/mail; let that script run /usr/lib/holdfast/notify "$@"`},
 		{"service fails", "", leaves("db1"), "see: journalctl -u holdfast-takeover"},
 		{"peer", "", leaves("db2"), "db2 does not take part in an early takeover; to see why, run holdfast-cluster check on db2"},

@@ -16,9 +16,9 @@ const ExpiryWarning = 30 * 24 * time.Hour
 func (c *checker) checkEncryption() {
 	switch step := plan.EncryptionStep(c.Settings, c.o); {
 	case step == plan.Plain && c.Encryption == plan.Encrypted:
-		c.wrongf("ENCRYPTION=yes is set, but the servers do not encrypt the replication; run holdfast-cluster encrypt on every node")
+		c.wrongf("ENCRYPTION=yes is set, but the servers do not encrypt the replication; run: holdfast-cluster encrypt --all")
 	case step == plan.Plain:
-		c.okf("the servers do not encrypt the replication; to change that, run holdfast-cluster encrypt on every node")
+		c.okf("the servers do not encrypt the replication; to change that, run: holdfast-cluster encrypt --all")
 	case step == plan.OtherCertificates:
 		c.checkTLSOptions()
 		c.checkOtherEncryption()
@@ -26,10 +26,10 @@ func (c *checker) checkEncryption() {
 		c.checkTLSOptions()
 		c.checkOwnEncryption()
 	default:
-		c.wrongf("holdfast-cluster encrypt has not finished; run holdfast-cluster encrypt on every node")
+		c.wrongf("holdfast-cluster encrypt has not finished; run: holdfast-cluster encrypt --all")
 	}
 	if nodes := c.o.RekeyingNodes(c.cluster.CIB, c.Names()); len(nodes) > 0 {
-		c.wrongf("holdfast-cluster rekey has not finished on %s, so a server may accept certificates of the old secret; run holdfast-cluster rekey on every node", strings.Join(nodes, " "))
+		c.wrongf("holdfast-cluster rekey has not finished on %s, so a server may accept certificates of the old secret; run: holdfast-cluster rekey --all", strings.Join(nodes, " "))
 	}
 }
 

@@ -150,7 +150,7 @@ func (c *checker) checkClock() {
 func (c *checker) checkUpdates() {
 	install := "run: apt-get upgrade"
 	if c.o.Unit(state.Pacemaker).IsActive() {
-		install = "run holdfast-cluster upgrade on every node"
+		install = "run: holdfast-cluster upgrade --all"
 	}
 	// apt changes this directory whenever it reads the package sources.
 	switch read := c.o.Stat("/var/lib/apt/lists/partial").Modified; {
@@ -159,7 +159,7 @@ func (c *checker) checkUpdates() {
 	case len(c.o.Updates().Security) > 0:
 		c.wrongf("security updates are not installed: %s; %s", some(c.o.Updates().Security, 3), install)
 	case c.o.UsesOldLibraries():
-		c.wrongf("the server, Pacemaker or Corosync still use the old version of an upgraded library; run holdfast-cluster upgrade on every node")
+		c.wrongf("the server, Pacemaker or Corosync still use the old version of an upgraded library; run: holdfast-cluster upgrade --all")
 	default:
 		c.okf("all known security updates are installed")
 	}

@@ -167,6 +167,6 @@ func (c *checker) checkOverriddenOptions() {
 
 func (c *checker) checkPendingRestart() {
 	if file := c.o.ChangedOptionFile(); file != "" {
-		c.wrongf("the server's option files have changed since the server was started (%s); run holdfast-cluster restart on every node", file)
+		c.wrongf("the server's option files have changed since the server was started (%s); run: holdfast-cluster restart --all", file)
 	}
 }
