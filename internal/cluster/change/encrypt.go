@@ -29,12 +29,12 @@ func (t Task) Encrypt() step.Plan {
 		return slices.Contains([]string{plan.Plain, plan.Transfers}, plan.EncryptionStep(t.Settings, o))
 	}
 	steps := step.Sequence(
-		t.takeStep(plan.Ready, t.issueCertificate()),
+		t.runStep(plan.Ready, t.issueCertificate()),
 		// The timeout is set again, because the server may have been restarted since. From now on the option file has it.
-		t.takeStep(plan.Transfers, t.requireOneAuthority(), t.awaitNoJoin(), t.writeOptionFile(plan.Transfers, false), t.setSuspectTimeout(plan.LongSuspectTimeout)),
-		t.takeStep(plan.Optional, t.roll(lacksTLS, t.writeOptionFile(plan.Optional, false))),
-		t.takeStep(plan.Required, t.writeOptionFile(plan.Required, false), t.restart()),
-		t.takeStep(plan.Encrypted, t.writeOptionFile(plan.Encrypted, true), t.setSuspectTimeout(t.SuspectTimeout)))
+		t.runStep(plan.Transfers, t.requireOneAuthority(), t.awaitNoJoin(), t.writeOptionFile(plan.Transfers, false), t.setSuspectTimeout(plan.LongSuspectTimeout)),
+		t.runStep(plan.Optional, t.roll(lacksTLS, t.writeOptionFile(plan.Optional, false))),
+		t.runStep(plan.Required, t.writeOptionFile(plan.Required, false), t.restart()),
+		t.runStep(plan.Encrypted, t.writeOptionFile(plan.Encrypted, true), t.setSuspectTimeout(t.SuspectTimeout)))
 	return step.Sequence(
 		t.requirePackages(), t.requireMember(), t.requireNoOtherRequest(), step.Decide(t.requireOwnOptions),
 		t.decide(func(o *state.Observation, c state.Cluster) step.Plan {
@@ -42,7 +42,7 @@ func (t Task) Encrypt() step.Plan {
 				return steps
 			}
 			// This node is encrypted, but the other nodes may wait for its attribute.
-			return t.unlessDry(setAttribute(t.Node, stepAttribute, plan.Encrypted), t.takeStep(plan.Encrypted))
+			return t.unlessDry(setAttribute(t.Node, stepAttribute, plan.Encrypted), t.runStep(plan.Encrypted))
 		}),
 		t.unlessDry(
 			step.Quiet("systemctl", "start", certificateUnit), // it also writes the file that crmbridge reads
@@ -68,9 +68,9 @@ func hasTaken(c state.Cluster, node, name string) bool {
 	return last == "" && name == plan.Encrypted || slices.Index(order, last) >= slices.Index(order, name)
 }
 
-// takeStep does the work of a step unless this node has taken it, and waits until the other nodes have taken it. After
+// runStep does the work of a step unless this node has done it, and waits until the other nodes have done it. After
 // an interruption the work is done again.
-func (t Task) takeStep(name string, work ...step.Plan) step.Plan {
+func (t Task) runStep(name string, work ...step.Plan) step.Plan {
 	return step.Sequence(
 		t.decide(func(_ *state.Observation, c state.Cluster) step.Plan {
 			// In a dry run, the attribute is also missing because the steps before have not set it.

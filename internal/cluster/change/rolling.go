@@ -40,7 +40,7 @@ func (t Task) roll(isNeeded func(*state.Observation, state.Cluster) bool, work s
 		return step.Sequence(
 			// After an earlier run on this node, the node with the floating IP would not wait for this one.
 			deleteMarks(c.CIB, t.Action, t.Node),
-			retry(turnLimit, "the other nodes to finish", step.Sequence(t.ifAnswered(t.takeTurn), t.ifAnswered(t.awaitRebootedNodes))),
+			retry(turnLimit, "the other nodes to finish", step.Sequence(t.ifAnswered(t.acquireTurn), t.ifAnswered(t.awaitRebootedNodes))),
 			t.decide(func(o *state.Observation, c state.Cluster) step.Plan {
 				return step.If(isNeeded(o, c) || c.IsInStandby(t.Node),
 					t.enterStandby(c), t.awaitStopped(), work, step.Change(t.Node+" is back from standby", "pcs", "node", "unstandby", t.Node))
@@ -51,9 +51,12 @@ func (t Task) roll(isNeeded func(*state.Observation, state.Cluster) bool, work s
 	}), t.finish())
 }
 
-// takeTurn waits unless this node has the turn afterwards.
-func (t Task) takeTurn(o *state.Observation, c state.Cluster) step.Plan {
+// acquireTurn waits unless this node has the turn afterwards.
+func (t Task) acquireTurn(o *state.Observation, c state.Cluster) step.Plan {
 	turn, endStaleTurn := readTurn(c)
+	if turn.IsStopped && turn.Node != t.Node && o.Reports(state.Activity)[turn.Node].IsChanging {
+		turn.IsStopped = false // the command was repeated there, but has not got to its turn yet
+	}
 	switch {
 	case turn.Node == t.Node && turn.Change == t.Action:
 		// A backup may have begun before the turn, if claimTurn did not get to its second look.

@@ -57,6 +57,25 @@ func TestRollingChangeStopsAtAProblem(t *testing.T) {
 	w.expectClean()
 }
 
+// An operator repeats the command on all nodes at once. The others must not refuse before db2 has resumed its turn.
+func TestStoppedChangeIsRepeatedOnAllNodes(t *testing.T) {
+	t.Parallel()
+	w := outdatedCluster(t)
+	solve := w.node("db2").breakInstallation()
+	w.do("db2", "upgrade").fails("no space left")
+	solve()
+	w.node("db2").silence = 1000
+	all := w.doAtOnce("upgrade")
+	all[2].waits("holdfast-cluster upgrade is running on db2")
+	w.node("db2").silence = 0
+	w.run()
+	for _, p := range all {
+		p.succeeds()
+	}
+	w.expectEvents("standby", "db2 db3 db1")
+	w.expectClean()
+}
+
 func TestRollingChangeRequiresAllServers(t *testing.T) {
 	t.Parallel()
 	for name, prepare := range map[string]func(*world){
