@@ -53,9 +53,11 @@ func (r reading) whyNoCommit(s *Status, vip state.Resource) string {
 		}
 		return "on " + holder.Name + ", " + cmp.Or(r.serverProblem(holder.Name), holder.Reason, fallback)
 	}
-	// A stall holds up the writes of all nodes. The attribute of a server that the others have excluded is out of date.
+	// A stall holds up the writes of all nodes, unless the server is desynced, and so sends no flow control. The attribute
+	// of a server that the others have excluded is out of date.
 	for _, n := range s.Nodes {
-		if value, _ := r.cluster.Fitness(n.Name); value.IsStall() && r.cluster.IsPromoted(n.Name) && r.serverProblem(n.Name) == "" {
+		isWaitedFor := r.cluster.IsPromoted(n.Name) && r.serverProblem(n.Name) == "" && (n.Server == nil || n.Server.IsSynced())
+		if value, _ := r.cluster.Fitness(n.Name); value.IsStall() && isWaitedFor {
 			return "on " + n.Name + ", " + n.Reason
 		}
 	}
@@ -82,6 +84,8 @@ func (r reading) port(s *Status) int {
 // whyNoSurvival returns why the loss of some node would stop the service, or "".
 func (r reading) whyNoSurvival(s *Status, vip state.Resource) string {
 	c := r.cluster
+	// Without these, the operator has chosen FENCE_AGENT=none, or other names.
+	hasDevices := slices.ContainsFunc(s.Nodes, func(n Node) bool { return c.Has(state.FenceDevice(n.Name)) })
 	var online, targets, unfenced []string
 	for _, n := range s.Nodes {
 		if !c.Node(n.Name).Online {
@@ -90,7 +94,7 @@ func (r reading) whyNoSurvival(s *Status, vip state.Resource) string {
 		if online = append(online, n.Name); n.Role == "promoted" && r.canServe(n) && !c.IsBanned(vip.ID, n.Name) {
 			targets = append(targets, n.Name)
 		}
-		if id := state.FenceDevice(n.Name); c.IsFencingEnabled() && c.Has(id) && c.Holder(id) == "" {
+		if hasDevices && (!c.IsFencingEnabled() || c.Holder(state.FenceDevice(n.Name)) == "") {
 			unfenced = append(unfenced, n.Name)
 		}
 	}

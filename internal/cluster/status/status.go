@@ -111,11 +111,7 @@ func Read(o *state.Observation) Status {
 		return s
 	}
 	names := slices.Sorted(slices.Values(r.cluster.NodeNames()))
-	for _, name := range names {
-		if server := r.reports[name].Server; server != nil && server.IsPrimary && (r.members == nil || len(server.Members) < len(r.members)) && server.Members != nil {
-			r.members = server.Members
-		}
-	}
+	r.members = r.latestMembers(names)
 	for _, name := range names {
 		s.Nodes = append(s.Nodes, r.node(name))
 	}
@@ -123,6 +119,20 @@ func Read(o *state.Observation) Status {
 	r.addBackup(&s)
 	r.judge(&s)
 	return s
+}
+
+// latestMembers returns the members according to the server that has applied most. A view has a seqno like a write, so a
+// server that is locked, far behind, or just excluded has an older one.
+func (r reading) latestMembers(names []string) []string {
+	latest := &state.Server{}
+	for _, name := range names {
+		s := r.reports[name].Server
+		if s != nil && s.IsPrimary && s.Members != nil &&
+			(latest.Members == nil || cmp.Or(cmp.Compare(s.Seqno, latest.Seqno), len(latest.Members)-len(s.Members)) > 0) {
+			latest = s
+		}
+	}
+	return latest.Members
 }
 
 func (r reading) floatingIPs() []state.Resource {

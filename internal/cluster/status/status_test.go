@@ -124,6 +124,17 @@ func TestVerdict(t *testing.T) {
 			delete(m.Peers, "db3")
 			m.SetMembers("db1", "db2")
 		}, 1, atRisk + "Galera has only 2 vote(s).", "db3 promoted unfit"},
+		{"stall of a desynced node", func(m *machine) {
+			publishes("db3", fitness.Usable, fitness.LongWriteSet, "writes wait")(m)
+			m.Peers["db3"].Server.State = "Donor/Desynced"
+		}, 0, safe, "db3: writes wait"},
+		{"locked node with an old view", func(m *machine) {
+			publishes("db3", fitness.Unfit, fitness.Locked, "locked")(m)
+			m.Peers["db3"].Server.Members, m.Peers["db3"].Server.Seqno = []string{"db1", "db3"}, 1
+		}, 1, safe, "Warning: db3 is unfit"},
+		{"holder has not noticed its exclusion", func(m *machine) {
+			m.Peers["db3"].Server.Members, m.Peers["db3"].Server.Seqno = []string{"db1", "db3"}, 43
+		}, 2, cannot + "on db2, the server is not in the primary component.", ""},
 		{"holder is a donor", publishes("db2", fitness.Usable, fitness.Desynced, "donor"), 0, safe, "db2: donor"},
 		{"holder without a free connection", publishes("db2", fitness.Usable, fitness.NoConnection, "full"), 2, cannot + "the server of db2 has no free connection.", ""},
 		// In these cases, the agent has not published the problem yet.
@@ -155,6 +166,10 @@ func TestVerdict(t *testing.T) {
 		{"maintenance", func(m *machine) { m.IsUnmanaged = true }, 1, atRisk + "Pacemaker does not manage the servers or the floating IP.", ""},
 		{"node in maintenance", func(m *machine) { m.Nodes["db3"].State = `online="true" maintenance="true"` }, 1, safe, "db3 does not serve: maintenance"},
 		{"stopped fence device", func(m *machine) { delete(m.Holders, "fence-db3") }, 1, atRisk + "Pacemaker cannot fence db3.", ""},
+		{"deleted fence device", func(m *machine) { m.Replace(&m.CIB, `"fence-db2"`, `"other"`); delete(m.Holders, "fence-db2") }, 1, atRisk + "Pacemaker cannot fence db2.", ""},
+		{"disabled fencing", func(m *machine) {
+			m.Replace(&m.CIB, `name="stonith-enabled" value="true"`, `name="stonith-enabled" value="false"`)
+		}, 1, atRisk + "Pacemaker cannot fence db1 and db2 and db3.", ""},
 
 		{"running change", func(m *machine) { turn(m); m.Peers["db3"].IsChanging = true }, 0, safe, "Change: upgrade, db3 has the turn Last"},
 		{"change of the released program", func(m *machine) { turn(m); delete(m.Peers, "db3") }, 0, safe, "Change: upgrade, db3 has the turn Last"},
