@@ -137,6 +137,8 @@ func TestSecretOptions(t *testing.T) {
 	for option, want := range map[string]bool{
 		"password=xyzzy": true, "password='a xyzzy'": true, "snmp_priv_passwd=xyzzy": true, "apikey=xyzzy": true, "secret_key=xyzzy": true,
 		"token=xyzzy": true, "community=xyzzy": true, "hexadecimal_kg=xyzzy": true, "proxy=http://power:xyzzy@192.0.2.1:3128": true,
+		"username=a,password=xyzzy": true, "username=a;password=xyzzy": true, "username='a password=xyzzy'": true,
+		"script=/a/b,proxy=http://power:xyzzy@192.0.2.1": true, "username=xyzzy,token_file=/a": false,
 		"proxy=http://xyzzy:3128": false, "password_script=/etc/xyzzy": false, "token_file=/etc/xyzzy": false,
 	} {
 		s := mustParse(t, editExample(t, "password=switch", option))

@@ -14,11 +14,12 @@ import (
 const NoFencing = "none"
 
 var (
-	// Kg is the key of IPMI. The second alternative is a URL with a password.
-	secretOption  = regexp.MustCompile(`^[^=]*((passwd|password|secret|key|kg|token|community)=.|=[^/]*//[^/]*:[^/]*@)`)
+	// A wrong separator makes an option a part of the value before it. Kg is the key of IPMI. The second alternative is a
+	// URL with a password.
+	secretOption  = regexp.MustCompile(`(^[^=]*|[,;\s][\w-]*)((passwd|password|secret|key|kg|token|community)=.|=[^/]*//[^/]*:[^/]*@)`)
 	corosyncToken = regexp.MustCompile(`^token=\d+$`)
 	fenceOption   = regexp.MustCompile(`^[A-Za-z0-9_-]+=.+$`)
-	commaAfter    = regexp.MustCompile(`,([\w-]+=|$)`)
+	badSeparator  = regexp.MustCompile(`[,;]([\w-]+=|$)`)
 	innerOption   = regexp.MustCompile(`\s[\w-]+=`)
 	openQuote     = regexp.MustCompile(`^[^=]*=['"“”„‘’]`)
 )
@@ -82,7 +83,7 @@ func (p *parser) parseFencing() {
 		}
 		// The messages do not repeat a word, because it can be the rest of a password.
 		for i, word := range settings.Words(p.values[key]) {
-			switch {
+			switch separator := badSeparator.FindStringIndex(word); {
 			case !fenceOption.MatchString(word):
 				p.failf("word %d of %s is not option=value; write no blank around =, omit an option without a value, and put a value with blanks in single quotes. "+
 					"pcs stonith describe %s lists the options", i+1, key, p.FenceAgent)
@@ -90,8 +91,9 @@ func (p *parser) parseFencing() {
 				p.warnf("the value in word %d of %s begins with a quote that is part of the value; to enclose a value, put one plain ' at each end", i+1, key)
 			case innerOption.MatchString(word): // the released program reads two options here
 				p.warnf("the quotes in word %d of %s enclose another option=value, which is part of the value; put quotes around one value only", i+1, key)
-			case commaAfter.MatchString(word) && !IsSecret(word):
-				p.warnf("the comma in word %d of %s is part of its value; separate the options only by blanks", i+1, key)
+			case separator != nil && !IsSecret(word[:separator[0]+1]): // a password can have any character
+				name := map[byte]string{',': "comma", ';': "semicolon"}[word[separator[0]]]
+				p.warnf("the %s in word %d of %s is part of its value; separate the options only by blanks", name, i+1, key)
 			}
 		}
 	}
