@@ -99,14 +99,16 @@ func (f *fixture) checkDatabaseFindings(t *testing.T, node string) {
 	t.Helper()
 	const hidden, conf = "/etc/mysql/mariadb.conf.d/81-hidden.cnf", "/etc/holdfast/cluster.conf"
 	wants := []string{
-		"the rows of findings.local (MyISAM)", "no primary key in findings.keyless,", "no node runs the event findings.never", hidden + ", because the user mysql cannot read it (mode 600)",
+		"the rows of findings.local (MyISAM)", "no primary key in findings.keyless,", "no node runs the event findings.never;", hidden + ", because the user mysql cannot read it (mode 600)",
 		`the option back_log is "71" on ` + node, `the setting ADDRESS_MONITOR is "1" on `, "the cluster differs from the settings in vip",
 	}
 	before := f.runCheck(t.Context(), node)
 	f.runSQL(t, node, `CREATE DATABASE findings; CREATE TABLE findings.keyless (n INT); CREATE TABLE findings.keyed (n INT NOT NULL UNIQUE);
+		CREATE EVENT findings.unwanted ON SCHEDULE EVERY 1 DAY DO DO 1; ALTER EVENT findings.unwanted DISABLE;
 		CREATE EVENT findings.never ON SCHEDULE EVERY 1 DAY DO DO 1; SET wsrep_on=OFF; CREATE TABLE findings.local (n INT PRIMARY KEY) ENGINE=MyISAM`)
 	f.changeNode(t, node, `printf '[mariadbd]\nback_log=71\n' >`+hidden+"; chmod 600 "+hidden+"; cp -p "+conf+" /root/; sed -i 's/^ADDRESS_MONITOR=.*/export ADDRESS_MONITOR = 2s/' "+conf,
 		"rm -f "+hidden+"; cp -p /root/cluster.conf "+conf)
+	f.changeNode(t, node, `printf '[mysql]\ntable\nsafe-updates\nselect-limit=1\n' >/root/.my.cnf`, "rm -f /root/.my.cnf")
 	after := f.runCheck(t.Context(), node)
 	f.undoAllChanges(t)
 	f.runSQL(t, node, "SET wsrep_on=OFF; DROP TABLE findings.local; SET wsrep_on=ON; DROP DATABASE findings")

@@ -17,6 +17,7 @@ import (
 	"holdfast/internal/cluster/state"
 	"holdfast/internal/cluster/state/statetest"
 	"holdfast/internal/cluster/step"
+	"holdfast/tests/executable"
 )
 
 func newRunner() (*Runner, *strings.Builder) {
@@ -236,5 +237,14 @@ func TestModesOfTheSettings(t *testing.T) {
 		if (err == nil) != (test.want == "") || err != nil && (!config.IsWrongSetting(err) || !strings.Contains(err.Error(), test.want) || strings.Contains(err.Error(), "xyzzy")) {
 			t.Errorf("%s with the mode %o: %v, want %q", test.line, test.mode, err, test.want)
 		}
+	}
+}
+
+func TestClientGetsOnlyTheLogin(t *testing.T) {
+	executable.Replace(t, "my_print_defaults", `printf '%s\n' --table --safe-updates --host=old-server --password=secret`)
+	executable.Replace(t, "mariadb", `cat "${1#--defaults-file=}"; shift; echo "$@"`)
+	r := Machine{}.Run(state.Command{Args: []string{state.Client, "--batch"}})
+	if want := "[client]\npassword=\"secret\"\n--batch\n"; r.Stdout != want {
+		t.Errorf("%+v, want %q", r, want)
 	}
 }

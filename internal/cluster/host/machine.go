@@ -18,6 +18,7 @@ import (
 	"syscall"
 	"time"
 
+	"holdfast/internal/backup/server"
 	"holdfast/internal/cluster/peers"
 	"holdfast/internal/cluster/state"
 )
@@ -82,6 +83,9 @@ func execute(c state.Command, timeout time.Duration, connect func(*exec.Cmd)) (i
 	timeout = cmp.Or(c.Timeout, timeout)
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
+	if c.Args[0] == state.Client {
+		c.Args = server.Client{}.CommandOf(state.Client, c.Args[1:]...)
+	}
 	cmd := exec.CommandContext(ctx, c.Args[0], c.Args[1:]...)
 	cmd.Dir, cmd.Env, cmd.WaitDelay = c.Dir, append(os.Environ(), c.Env...), time.Second
 	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) } // runuser passes it on

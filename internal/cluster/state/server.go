@@ -37,10 +37,18 @@ func NewQueryError(r Result) QueryError {
 	return QueryError{Code: code, Text: r.Tail(1)}
 }
 
-// clients returns the ways to log in. If root needs a password, Debian's account for state transfers needs none.
-func clients() [][]string {
-	return [][]string{{"mariadb"}, {"runuser", "--user", "mysql", "--", "mariadb", "--user=mysql"}}
+// clients yields the ways to log in. If root needs a password, Debian's account for state transfers needs none.
+func (o *Observation) clients(yield func([]string) bool) {
+	if yield([]string{Client}) {
+		variables, _ := o.Variables() // then the default
+		socket := cmp.Or(variables["socket"], "/run/mysqld/mysqld.sock")
+		yield([]string{"runuser", "--user", "mysql", "--", Client, "--no-defaults", "--socket=" + socket, "--user=mysql"})
+	}
 }
+
+// Client is MariaDB's client. If a command begins with it, a [Source] gives it only the login of root's option files.
+// Their other options can name another host, change the format of the output, or cut it off.
+const Client = "mariadb"
 
 // quickQuery is the timeout for reading the status. A working server answers in milliseconds.
 const quickQuery = 5 * time.Second
@@ -48,7 +56,7 @@ const quickQuery = 5 * time.Second
 // Query returns the rows of statements that change nothing.
 func (o *Observation) Query(statements string, timeout time.Duration) ([][]string, error) {
 	var err error
-	for _, client := range clients() {
+	for client := range o.clients {
 		r := once(o, strings.Join(client, " ")+statements, func() Result {
 			return o.Run(Command{Args: append(client, "--batch", "--skip-column-names", "--execute="+statements), Timeout: timeout})
 		})
@@ -69,9 +77,11 @@ func (o *Observation) Query(statements string, timeout time.Duration) ([][]strin
 
 // Statement returns the command that runs a statement, with an account that can log in.
 func (o *Observation) Statement(statement string) []string {
-	client := clients()[0]
-	if !o.Output("mariadb", "--execute=DO 1").OK() && o.Unit(MariaDB).IsActive() {
-		client = clients()[1]
+	var client []string
+	for client = range o.clients {
+		if o.Output(append(client, "--execute=DO 1")...).OK() || !o.Unit(MariaDB).IsActive() {
+			break
+		}
 	}
 	return append(client, "--execute="+statement)
 }
