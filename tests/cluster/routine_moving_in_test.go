@@ -34,15 +34,18 @@ CREATE TABLE orders (id INT AUTO_INCREMENT PRIMARY KEY, note TEXT, picture BLOB,
 INSERT INTO orders SELECT seq, CONCAT('); ENGINE=MyISAM '' \\ ü😀\r\n', seq), UNHEX(SHA2(seq, 256)), seq FROM seq_1_to_30000;
 CREATE TABLE articles (id INT PRIMARY KEY, title VARCHAR(30), FULLTEXT (title)) ENGINE=MyISAM ROW_FORMAT=FIXED PACK_KEYS=1 KEY_BLOCK_SIZE=1024;
 INSERT INTO articles SELECT seq, CONCAT('article ', seq) FROM seq_1_to_1000;
-CREATE TABLE visits (id INT, page CHAR(9), KEY (id)) ENGINE=Aria TRANSACTIONAL=1 ROW_FORMAT=PAGE;
+CREATE TABLE visits (visit INT, page CHAR(9), KEY (visit)) ENGINE=Aria TRANSACTIONAL=1 ROW_FORMAT=PAGE;
 INSERT INTO visits SELECT seq, NULLIF(seq % 3, 0) FROM seq_1_to_1000;
 CREATE TABLE parts (id INT PRIMARY KEY) ENGINE=MyISAM PARTITION BY HASH (id) (PARTITION a, PARTITION b);
 INSERT INTO parts SELECT seq FROM seq_1_to_1000;
+CREATE TABLE sink (id INT) ENGINE=MERGE UNION=();
+CREATE TRIGGER sunk BEFORE INSERT ON sink FOR EACH ROW SET @sunk = 1;
+CREATE VIEW with_sink AS SELECT parts.id FROM parts, sink;
 CREATE SEQUENCE numbers ENGINE=Aria;
 DO NEXTVAL(numbers);
 CREATE VIEW large AS SELECT id FROM orders WHERE total > 29990;
 CREATE TRIGGER doubled BEFORE INSERT ON orders FOR EACH ROW SET NEW.total = 2 * NEW.total;
-CREATE EVENT nightly ON SCHEDULE EVERY 1 DAY DO DELETE FROM visits WHERE id < 0;
+CREATE EVENT nightly ON SCHEDULE EVERY 1 DAY DO DELETE FROM visits WHERE visit < 0;
 DELIMITER //
 CREATE FUNCTION old_engine() RETURNS TEXT DETERMINISTIC BEGIN
   -- it's a comment;
@@ -53,6 +56,7 @@ CREATE ROLE reader;
 GRANT SELECT, EXECUTE ON shop.* TO reader;
 CREATE USER app@'%' IDENTIFIED BY 'secret';
 GRANT INSERT, UPDATE (note) ON shop.orders TO app@'%';
+GRANT INSERT ON shop.sink TO app@'%';
 GRANT reader TO app@'%';
 SET DEFAULT ROLE reader FOR app@'%';
 SQL`
@@ -77,7 +81,7 @@ func testMovingIn(t *testing.T, f *fixture) {
 	}
 	out := shell("db1", guide[3].commands)
 	t.Log(out)
-	for _, want := range []string{"without a primary key: shop.visits;", "this node only: shop.nightly;"} {
+	for _, want := range []string{"without a primary key: shop.visits;", "this node only: shop.nightly;", "the view shop.with_sink is not imported"} {
 		if !strings.Contains(out, want) {
 			t.Errorf("the import does not print %q", want)
 		}
@@ -115,6 +119,12 @@ func testMovingIn(t *testing.T, f *fixture) {
 		t.Errorf("the import with --database has %s of 1000 rows on db3", got)
 	}
 	f.runSQL(t, "db2", "GRANT reader TO admin@'127.0.0.1'") // the role has an administrator on each node
+
+	shell("db1", findCommands(t, "handbook.md", "visits_new"))
+	const visits = "SET wsrep_sync_wait=1; SELECT COUNT(*), SUM(CRC32(CONCAT(id, ' ', visit))) FROM shop.visits"
+	if first, last := f.runSQL(t, "db1", visits), f.runSQL(t, "db3", visits); first != last || !strings.HasPrefix(first, "1000\t") {
+		t.Errorf("with the new primary key, db1 has the rows %q, and db3 %q", first, last)
+	}
 
 	shell("db1", guide[6].commands+"systemctl stop old-server")
 	f.checkServersNotRestarted(t, "after the imports", servers)

@@ -79,7 +79,7 @@ func (c *checker) checkTables() {
 		c.wrongf("Galera does not replicate the rows of %s, so they exist on one node only; dump these tables on the node that has the rows, and load them as InnoDB: ALTER TABLE does not copy the rows to the other nodes (see \"Only InnoDB tables\" in handbook.md)", some(local, 5))
 	}
 	if len(lacksKey) > 0 {
-		c.wrongf("there is no primary key in %s, so a large UPDATE or DELETE stops the writes of all nodes; add one, for example: ALTER TABLE ... ADD id BIGINT UNSIGNED AUTO_INCREMENT PRIMARY KEY INVISIBLE", some(slices.Sorted(maps.Keys(lacksKey)), 5))
+		c.wrongf("there is no primary key in %s, so a large UPDATE or DELETE stops the writes of all nodes; make columns of the table its key with ALTER TABLE ... ADD PRIMARY KEY, or see \"Adding a primary key\" in handbook.md", some(slices.Sorted(maps.Keys(lacksKey)), 5))
 	}
 	c.otherwise("all tables are replicated, and have a primary key")
 }

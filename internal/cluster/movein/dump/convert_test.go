@@ -58,6 +58,9 @@ func TestStatements(t *testing.T) {
 			"CREATE ROLE IF NOT EXISTS mariadb_dump_import_role;\nGRANT mariadb_dump_import_role TO CURRENT_USER();",
 			"CREATE ROLE IF NOT EXISTS mariadb_dump_import_role WITH ADMIN `root`@`localhost`;\nGRANT mariadb_dump_import_role TO `root`@`localhost`;",
 		},
+		"dependents of a skipped table": {"CREATE TABLE t (a INT) ENGINE=BLACKHOLE; CREATE TRIGGER x AFTER INSERT ON `t` FOR EACH ROW SET @a=1;" +
+			"/*!50001 CREATE VIEW v AS select 1 from ((`shop`.`t` join `u`)) */; CREATE VIEW w AS select 1 from (`u` join `v`); GRANT SELECT ON `shop`.`w` TO a;" +
+			"CREATE VIEW y AS select `t` from `other`.`t`;GRANT SELECT ON `shop`.* TO a;", "CREATE VIEW y AS select `t` from `other`.`t`;GRANT SELECT ON `shop`.* TO a;"},
 		"for MySQL":     {"/*!80001 CREATE ROLE 'r' */; /*!50701 DROP USER IF EXISTS 'root'@'localhost' */;", ""},
 		"local objects": {"INSTALL PLUGIN p SONAME 'p.so'; CREATE FUNCTION f RETURNS STRING SONAME 'f.so'; CREATE SERVER s FOREIGN DATA WRAPPER mysql;", ""},
 	} {

@@ -40,6 +40,11 @@ func (f *filter) decideDefinition(s tokens) (verdict, error) {
 	switch {
 	case kind.is("TABLE"):
 		return f.convertTable(s, name)
+	case kind.is("TRIGGER") && f.needsSkipped(s, "the trigger "+name, s.index("ON")):
+		return skippedLocal, nil
+	case kind.is("VIEW") && f.needsSkipped(s, "the view "+name, sources(s)...):
+		f.skippedTables = append(f.skippedTables, name)
+		return skippedLocal, nil
 	case kind.is("SEQUENCE"):
 		f.convertSequence(s, name)
 	case kind.is("EVENT"):
@@ -48,6 +53,32 @@ func (f *filter) decideDefinition(s tokens) (verdict, error) {
 		f.hasRoutines = true
 	}
 	return passWrite, nil
+}
+
+// needsSkipped reports whether a skipped table or view follows one of the keywords at these indexes. The server would
+// refuse the statement, so it adds a warning that subject is not imported.
+func (f *filter) needsSkipped(s tokens, subject string, keywords ...int) bool {
+	for _, at := range keywords {
+		for at++; s.has(at, "("); { // joins are nested
+			at++
+		}
+		if database, object := f.qualify(s, at); slices.Contains(f.skippedTables, database+"."+object) {
+			f.report.warnf("%s is not imported, because it needs %s.%s", subject, database, object)
+			return true
+		}
+	}
+	return false
+}
+
+// sources returns the indexes of the keywords that a table follows in a view. The server writes no list with commas.
+func sources(s tokens) []int {
+	var found []int
+	for i, t := range s {
+		if t.is("FROM", "JOIN", "STRAIGHT_JOIN") {
+			found = append(found, i)
+		}
+	}
+	return found
 }
 
 // convertTable makes a CREATE TABLE create an InnoDB table.
@@ -61,6 +92,7 @@ func (f *filter) convertTable(s tokens, name string) (verdict, error) {
 	engine := setEngine(options)
 	if (token{text: engine}).is("MRG_MyISAM", "MERGE", "FEDERATED", "CONNECT", "SPIDER", "BLACKHOLE", "OQGRAPH", "SPHINX") {
 		f.report.warnf("the table %s is not imported, because its engine %s stores no rows of its own; replace it, for example with a view", name, engine)
+		f.skippedTables = append(f.skippedTables, name)
 		return skippedLocal, nil
 	}
 	removeOptions(options, engine != "")

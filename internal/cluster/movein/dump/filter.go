@@ -20,6 +20,7 @@ type filter struct {
 	hasAccountRows, hasRoutineRows, hasEventRows bool // in the database mysql
 	hasAccounts, hasRoutines                     bool // as CREATE statements
 	uncachedSequences, namedHosts                []string
+	skippedTables                                []string // and views, as DATABASE.NAME
 }
 
 // verdict says what happens to a statement: passSession, passWrite, or the reason to skip it.
@@ -80,6 +81,8 @@ func (f *filter) decide(s tokens) (verdict, error) {
 	case s.startsWith("SET ROLE", "SELECT COALESCE ( CURRENT_ROLE"),
 		s.startsWith("EXECUTE IMMEDIATE CONCAT") && s.at(4).value() == "SET ROLE ":
 		return passSession, nil
+	case s.startsWith("GRANT") && f.needsSkipped(s, "a grant", s.index("ON")):
+		return skippedLocal, nil
 	case s.startsWith("GRANT", "SET DEFAULT ROLE"):
 		return f.decideGrant(s), nil
 	case s.startsWith("SET") && !s.startsWith("SET PASSWORD", "SET STATEMENT"):
@@ -221,15 +224,20 @@ func (f *filter) currentDatabase() string {
 // decideName decides on a statement that changes the object whose name begins at an index. It also
 // returns the name as database.object.
 func (f *filter) decideName(s tokens, at int) (v verdict, name string, err error) {
-	database, object := s.at(at).value(), s.at(at+2).value()
-	if !s.has(at+1, ".") {
-		database, object = f.currentDatabase(), s.at(at).value()
-	}
+	database, object := f.qualify(s, at)
 	if database == "" {
 		return "", "", errors.New("the dump names no database; give one with --database NAME")
 	}
 	v, err = f.decideDatabase(database)
 	return v, database + "." + object, err
+}
+
+// qualify returns the two parts of the name at an index.
+func (f *filter) qualify(s tokens, at int) (database, object string) {
+	if s.has(at+1, ".") {
+		return s.at(at).value(), s.at(at + 2).value()
+	}
+	return f.currentDatabase(), s.at(at).value()
 }
 
 // decideDatabase decides on a statement that changes a database.
