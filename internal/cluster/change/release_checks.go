@@ -40,7 +40,8 @@ func (r release) requireEqualPackages(o *state.Observation, c state.Cluster) ste
 			return step.Failf("%s may have older packages than %s; first run: holdfast-cluster upgrade --all", node, r.Node)
 		}
 	}
-	return step.If(len(o.Updates().Pending) > 0, step.Failf("updates of Debian 12 are not installed on %s; first run: holdfast-cluster upgrade --all", r.Node))
+	return step.Sequence(refuse(o.Updates().Failure),
+		step.If(len(o.Updates().Pending) > 0, step.Failf("updates of Debian 12 are not installed on %s; first run: holdfast-cluster upgrade --all", r.Node)))
 }
 
 // requireCaches compares the caches of the other servers, which are the donors, with the writes during the absence: at

@@ -147,6 +147,7 @@ func TestMachine(t *testing.T) {
 		{"security", "", prints("apt-get", fmt.Sprintf(security, "openssl")), "not installed: openssl; run: holdfast-cluster upgrade --all"},
 		{"many", "", all(stops(state.Pacemaker), prints("apt-get", fmt.Sprintf(strings.Repeat(security, 5), "a", "b", "c", "d", "e"))), "a b c and 2 more; run: apt-get upgrade"},
 		{"old libraries", "", all(prints("pidof", "7\n"), writes("/proc/7/maps", "7f r-xp /usr/lib/libssl.so.3 (deleted)\n")), "still use the old version of an upgraded library"},
+		{"broken packages", "", fails("apt-get", "E: Unmet dependencies"), "apt cannot list the updates"},
 		{"old lists", "", func(m *machine) {
 			m.Edit("/var/lib/apt/lists/partial", func(f *statetest.File) { f.Modified = m.Time.AddDate(0, 0, -8) })
 		}, "apt has not read its package sources for a week"},

@@ -156,6 +156,8 @@ func (c *checker) checkUpdates() {
 	switch read := c.o.Stat("/var/lib/apt/lists/partial").Modified; {
 	case c.o.Now().Sub(read) > 7*24*time.Hour:
 		c.wrongf("apt has not read its package sources for a week, so new security updates are unknown; run: apt-get update")
+	case c.o.Updates().Failure != "":
+		c.wrongf("%s", c.o.Updates().Failure)
 	case len(c.o.Updates().Security) > 0:
 		c.wrongf("security updates are not installed: %s; %s", some(c.o.Updates().Security, 3), install)
 	case c.o.UsesOldLibraries():

@@ -43,16 +43,22 @@ type Updates struct {
 	// Kept are packages of the cluster that apt does not upgrade: the operator holds them, or apt would have to remove
 	// another package.
 	Kept []string
+	// Failure is a message if apt has failed, so that the lists are incomplete.
+	Failure string
 }
 
 // Updates simulates an upgrade.
 func (o *Observation) Updates() Updates {
-	output := o.Output("apt-get", "--simulate", "-o", "Debug::NoLocking=true", "--with-new-pkgs", "upgrade").Stdout
+	r := o.Output("apt-get", "--simulate", "-o", "Debug::NoLocking=true", "--with-new-pkgs", "upgrade")
+	output, failure := r.Stdout, ""
+	if !r.OK() {
+		failure = "apt cannot list the updates; to see the reason, run: apt-get --simulate upgrade"
+	}
 	kept := strings.Fields(strings.Join(Submatches(`kept back:\n((?:  .*\n)+)`, output), " "))
 	isOurs := regexp.MustCompile(`^(mariadb|galera|pacemaker|corosync|holdfast)`).MatchString
 	return Updates{
 		Pending: Submatches(`^Inst (\S+) `, output), Security: Submatches(`^Inst (\S+) .*[( ]Debian-Security:`, output),
-		Kept: slices.DeleteFunc(kept, func(name string) bool { return !isOurs(name) }),
+		Kept: slices.DeleteFunc(kept, func(name string) bool { return !isOurs(name) }), Failure: failure,
 	}
 }
 

@@ -176,7 +176,7 @@ Inst bash [5.2.15-2+b8] (5.2.15-2+b13 Debian:12.15/oldstable [amd64])
 Inst openssl [3.0.17] (3.0.18 Debian:12.15/oldstable, Debian-Security:12/oldstable-security [amd64])
 Conf openssl (3.0.18 Debian-Security:12/oldstable-security [amd64])
 `)
-	if got, want := fmt.Sprint(m.Observe().Updates()), "{[bash openssl] [openssl] [pacemaker galera-4]}"; got != want {
+	if got, want := fmt.Sprint(m.Observe().Updates()), "{[bash openssl] [openssl] [pacemaker galera-4] }"; got != want {
 		t.Errorf("%s, want %s", got, want)
 	}
 }

@@ -108,7 +108,7 @@ func newHealthy(t testing.TB) *Machine {
 	m.Write("/var/lib/apt/lists/partial", "")
 	for part, output := range map[string]string{
 		"ip -o address show": "2: eth0", "route list match": "192.168.205.0/24 dev eth0", "ip link show": "", "fence_redfish": "Status: ON",
-		"timedatectl": "yes\n", "Package-Blacklist": "galera-\nmariadb-\n", "crmbridge history": "[]",
+		"timedatectl": "yes\n", "apt-get": "", "Package-Blacklist": "galera-\nmariadb-\n", "crmbridge history": "[]",
 		"SHOW GRANTS": "GRANT ALL PRIVILEGES ON *.* TO `mysql`@`localhost` IDENTIFIED VIA unix_socket\n",
 		"SELECT @@GLOBAL.innodb_flush_log_at_trx": "1\n", "SELECT @@GLOBAL.wsrep_notify_cmd": "/usr/lib/holdfast/notify\n",
 		"information_schema.TABLES": "shop.orders\tInnoDB\nshop.orders\tPRI\n", state.EventsQuery: "\tOFF\n",
