@@ -82,21 +82,22 @@ func (a *action) change(do func(change.Task) error) error {
 	if err := a.readSettings(); err != nil {
 		return err
 	}
-	return a.withWorkDirectory(do)
-}
-
-func (a *action) withWorkDirectory(do func(change.Task) error) (err error) {
-	if a.task.DryRun {
-		return do(a.task)
-	}
-	if os.Geteuid() != 0 {
-		return fmt.Errorf("%s must run as root", a.task.Action)
-	}
-	if a.task.Work, err = os.MkdirTemp("", "holdfast-cluster-"); err != nil {
+	if err := a.makeWorkDirectory(); err != nil {
 		return err
 	}
 	defer os.RemoveAll(a.task.Work)
 	return do(a.task)
+}
+
+func (a *action) makeWorkDirectory() (err error) {
+	if a.task.DryRun {
+		return nil
+	}
+	if os.Geteuid() != 0 {
+		return fmt.Errorf("%s must run as root", a.task.Action)
+	}
+	a.task.Work, err = os.MkdirTemp("", "holdfast-cluster-")
+	return err
 }
 
 // run carries out a plan that needs no turn.
@@ -137,7 +138,8 @@ func workCommand() *cobra.Command {
 		} else if err != nil {
 			return err
 		}
-		failure := a.readSettings()
-		return a.withWorkDirectory(func(t change.Task) error { return a.runner.Work(ctx, t, failure) })
+		failure := cmp.Or(a.readSettings(), a.makeWorkDirectory())
+		defer os.RemoveAll(a.task.Work)
+		return a.runner.Work(ctx, a.task, failure)
 	})
 }

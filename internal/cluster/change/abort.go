@@ -59,7 +59,8 @@ func (t Task) requireNoOperator(o *state.Observation, c state.Cluster) step.Plan
 		return step.Failf("holdfast-cluster, or a program that it started, still runs on %s; wait for it, or end it there with Ctrl+C, and repeat this command", node)
 	}
 	_, hasAnswered := reports[turn.Node]
-	return step.If(c.Node(turn.Node).Online && !hasAnswered && !turn.IsStopped && !t.Force,
+	mayRun := c.Node(turn.Node).Online || turn.Change == releaseAction // Pacemaker is stopped while Debian 13 is installed
+	return step.If(mayRun && !hasAnswered && !turn.IsStopped && !t.Force,
 		step.Failf("%s does not report whether holdfast-cluster %s still runs there; make sure that it does not, and run: holdfast-cluster abort --force", turn.Node, turn.Change))
 }
 

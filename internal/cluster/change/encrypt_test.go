@@ -146,3 +146,15 @@ func TestRekeyContinuesDaysLater(t *testing.T) {
 		w.expectClean()
 	}
 }
+
+func TestEncryptGoesOnAfterADay(t *testing.T) {
+	t.Parallel()
+	w := plainCluster(t)
+	hasFailed := false
+	w.after("unstandby db3", func(*process) { w.node("db3").server.isReadOnly, hasFailed = !hasFailed, true })
+	w.do("db1", "encrypt --all").fails("read-only")
+	w.pass(5 * time.Hour)
+	w.pass(20 * time.Hour)
+	w.node("db3").server.isReadOnly = false
+	w.do("db1", "encrypt --all").succeeds()
+}

@@ -127,17 +127,19 @@ func (n nodeChange) withOtherNodes(then func(*state.Observation, nodeChange) ste
 		if n.verb != "add" && 2*(len(others)-len(lost)) > len(others)+1 {
 			n.lost = lost
 		}
-		unfenced := func(node string) step.Plan {
-			return step.If(c.Node(node).Unclean, step.Failf("Pacemaker could not fence %s, so that machine may still run; switch the machine off, and then run: pcs stonith confirm %[1]s", node))
-		}
-		absent := append(slices.Clone(n.lost), n.subject)
-		reason := c.NotRunning(n.Settings, n.Names(absent...))
-		return step.Sequence(
-			requireNoTurn(c, n.subject), refuse(plan.UnknownMember(n.Settings, o.Corosync(), n.subject)),
-			each(absent, unfenced), // Pacemaker would start no server on a new machine
-			step.If(reason != "", step.Failf("holdfast-cluster cannot add or remove nodes now, because %s; see pcs status", reason)),
-			then(o, n))
+		return step.Sequence(requireNoTurn(c, n.subject), refuse(plan.UnknownMember(n.Settings, o.Corosync(), n.subject)), n.requireOtherNodes(c), then(o, n))
 	}))
+}
+
+func (n nodeChange) requireOtherNodes(c state.Cluster) step.Plan {
+	unfenced := func(node string) step.Plan {
+		return step.If(c.Node(node).Unclean, step.Failf("Pacemaker could not fence %s, so that machine may still run; switch the machine off, and then run: pcs stonith confirm %[1]s", node))
+	}
+	absent := append(slices.Clone(n.lost), n.subject)
+	reason := c.NotRunning(n.Settings, n.Names(absent...))
+	return step.Sequence(
+		each(absent, unfenced), // Pacemaker would start no server on a new machine
+		step.If(reason != "", step.Failf("holdfast-cluster cannot add or remove nodes now, because %s; see pcs status", reason)))
 }
 
 // requireNoTurn ends the action if another change runs or was interrupted, except for changes of one node.
@@ -162,6 +164,7 @@ func (n nodeChange) begin() step.Plan {
 		return step.Sequence(
 			requireNoTurn(c, n.subject),
 			n.unlessDry(step.Wait(reasonIf(isRunning, fmt.Sprintf("holdfast-cluster %s is running on %s; if it was interrupted, run it there again", turn.Change, turn.Node)))),
+			n.requireOtherNodes(c), // again, because the wait for a backup can take hours
 			step.If(turn.Node != "", endTurn(turn.Node)), n.claimTurn(o, c))
 	}))
 }

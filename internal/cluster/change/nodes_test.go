@@ -238,3 +238,16 @@ func TestDryRunOfNodesChange(t *testing.T) {
 	w = changedCluster(t, fourNodes, threeNodes)
 	w.do("db4", "remove db4 --dry-run").succeeds().runs("cibadmin --create", "standby db4", "stonith delete fence-db4", "node remove db4", "removed.part", "rm -f")
 }
+
+func TestNodeIsLostWhileARemovalWaitsForABackup(t *testing.T) {
+	t.Parallel()
+	w := newCluster(t, fourNodes, withFences)
+	w.configure(threeNodes, withFences)
+	w.setProperty("holdfast-backup", "holdfast-backup", "db3")
+	w.node("db3").isBackingUp = true
+	p := w.do("db1", "remove db4").waits("a backup on db3")
+	w.node("db2").switchOff()
+	w.node("db3").isBackingUp = false
+	w.run()
+	p.fails("cannot add or remove nodes now").expect(w.node("db4").isPromoted() && w.property("holdfast-turn") == "", "db4 in service, and no turn")
+}

@@ -174,6 +174,9 @@ func (f follower) next(o *state.Observation) step.Plan {
 			news, f.hasChanged = append(news, step.One(step.Step{IsChange: true})), true
 		}
 		f.printed[node], f.isDone[node] = p.Count, f.isDone[node] || p.Outcome == state.Done || r.ID == f.id && r.Nodes[node] == state.Done
+		// Without Pacemaker, a worker cannot store its failure, and no new one starts.
+		failures = append(failures, step.If(err == nil && r.ID == f.id && p.Outcome == state.Failed && !c.Node(node).Online,
+			step.Failf("%s has failed on %s: %s. To go on, run on %[2]s: holdfast-cluster %[1]s", f.Action, node, strings.TrimRight(p.Error, ".\n"))))
 		failures = append(failures, step.If(r.ID == f.id && r.Nodes[node] == state.Failed,
 			step.Failf("%s has failed on %s: %s. To go on, repeat this command; to give up, run: holdfast-cluster abort", f.Action, node, strings.TrimRight(p.Error, ".\n"))))
 	}
@@ -182,7 +185,11 @@ func (f follower) next(o *state.Observation) step.Plan {
 	case err != nil: // an upgrade restarts Pacemaker
 		end = step.Sequence(step.Wait(err.Error()), step.Decide(f.next))
 	case r.ID == f.id && r.IsOpen():
-		end = step.Sequence(step.Wait(fmt.Sprintf("%d of %d nodes have finished", len(f.Nodes)-len(unfinished), len(f.Nodes))), step.Decide(f.next))
+		reason := fmt.Sprintf("%d of %d nodes have finished", len(f.Nodes)-len(unfinished), len(f.Nodes))
+		if offline := where(unfinished, func(node string) bool { return !c.Node(node).Online }); len(offline) > 0 {
+			reason += "; offline: " + list(offline) + ". If that lasts, see journalctl -u holdfast-change there, or run: holdfast-cluster abort"
+		}
+		end = step.Sequence(step.Wait(reason), step.Decide(f.next))
 	case r.ID == f.id:
 		end = step.Sequence(closeRequest(c.CIB), end)
 	case len(unfinished) > 0:

@@ -157,6 +157,7 @@ func TestAbort(t *testing.T) {
 		{"dry run", "abort --dry-run", func(*machine) {}, "", "", true},
 		{"incomplete packages", "abort", func(m *machine) { m.isHalfInstalled = true }, "run there: holdfast-cluster upgrade, and then: pcs node unstandby db2", "", true},
 		{"release upgrade", "abort", func(m *machine) { m.giveTurn("db2", releaseAction) }, "its packages may be incomplete", "", true},
+		{"release upgrade without Pacemaker", "abort", func(m *machine) { m.giveTurn("db2", releaseAction); m.switchOff() }, "", "db2 does not report whether", true},
 		{"removal", "abort", func(m *machine) { m.giveTurn("db1", "remove db2") }, "db2 stays in standby; to finish its removal", "", true},
 		{"lost node", "abort", (*machine).switchOff, "when it can serve, run: pcs node unstandby db2", "", true},
 		{"running command", "abort --force", func(m *machine) {
@@ -216,4 +217,18 @@ func TestNodeThatMissedAnAbortDoesNotGoOn(t *testing.T) {
 	worker.fails(ErrWithdrawn.Error())
 	w.expectEvents("standby", "")
 	w.expectClean()
+}
+
+func TestAllNamesANodeThatIsOffline(t *testing.T) {
+	t.Parallel()
+	w := outdatedCluster(t)
+	w.node("db2").answers["pcs cluster start"] = failure("corosync refuses")
+	w.do("db1", "upgrade --all").waits("0 of 3 nodes have finished; offline: db2. If that lasts, see journalctl -u holdfast-change there")
+}
+
+func TestUpgradeFailsIfAptCannotListTheUpdates(t *testing.T) {
+	t.Parallel()
+	w := outdatedCluster(t)
+	w.node("db3").answers["--simulate"] = failure("E: Unmet dependencies")
+	w.do("db1", "upgrade --all").fails("has failed on db3: apt cannot list the updates")
 }

@@ -101,13 +101,13 @@ func (t Task) Leave() step.Plan {
 func mark(action string) string { return "holdfast-" + strings.ReplaceAll(action, " --release ", "-") }
 
 // hasFinished reports whether a node has finished the action. An action that was not run on every node leaves its marks,
-// which count only for a day. Those of the release upgrade last, because a node does not return to the old release.
+// which count only for a day. Those of the release upgrade and of encrypt last, because a node does not repeat its part.
 func (t Task) hasFinished(now time.Time, c state.CIB, node string) bool {
 	if r := c.Request(); r.IsOpen() && r.Action == t.Action && r.Nodes[node] == state.Done {
 		return true // its worker does not run again, so it cannot renew a mark
 	}
 	limit := 24 * time.Hour
-	if t.Action == releaseAction {
+	if t.Action == releaseAction || c.Permanent(node, stepAttribute) != "" {
 		limit *= 365
 	}
 	at := state.ParseEpoch(c.Permanent(node, mark(t.Action)+"-time")) // the first release stores no time

@@ -104,6 +104,7 @@ func (r *Runner) Work(ctx context.Context, t change.Task, failure error) error {
 		return nil
 	case err != nil:
 		progress.Outcome, progress.Error = state.Failed, err.Error()
+		r.Say("failed: " + err.Error()) // the program ends only when Pacemaker has stored this
 	default:
 		progress.Outcome = state.Done
 	}
