@@ -171,7 +171,7 @@ func (n nodeChange) begin() step.Plan {
 
 func (n nodeChange) configure() step.Plan {
 	return n.decide(func(_ *state.Observation, c state.Cluster) step.Plan {
-		return n.push(plan.NodeChange(n.Settings, c, n.subject))
+		return n.push(plan.NodeChange(n.Settings, c, n.subject), nil)
 	})
 }
 

@@ -20,18 +20,11 @@ func (t Task) Setup() step.Plan {
 		t.requirePackages(),
 		step.Decide(t.requireSetup),
 		t.authenticate(t.Names()),
-		step.Decide(t.configureCorosync),
-		t.await(joinLimit, "every node to be online", func(_ *state.Observation, c state.Cluster) string {
-			offline := where(t.Names(), func(node string) bool { return !c.Node(node).Online })
-			return cmp.Or(reasonIf(!c.HasDC, "the cluster has no DC yet"), reasonIf(len(offline) > 0, append(offline, "")[0]+" is not online"))
-		}),
-		t.decide(func(o *state.Observation, c state.Cluster) step.Plan {
-			if t.DryRun && !o.Corosync().IsCluster() { // Debian's default cluster may run
-				c.CIB = state.CIB{}
-			} else if t.DryRun && len(c.Members) == 0 { // setup would start the cluster
-				c.CIB = o.SavedCIB()
+		step.Decide(func(o *state.Observation) step.Plan {
+			if o.Corosync().IsCluster() {
+				return step.Sequence(t.warnOfTiming(o), t.updateCorosync(o), t.awaitOnline(), t.decide(t.updatePacemaker))
 			}
-			return t.push(plan.Pacemaker(t.Settings, c.CIB))
+			return step.Sequence(t.warnOfTiming(o), t.createCluster(o))
 		}),
 		t.awaitReady(readyLimit, t.Names()))
 }
@@ -95,22 +88,53 @@ func withPrefix(prefix string, words []string) []string {
 	return all
 }
 
-// configureCorosync creates the cluster of Corosync, or changes its links and timeouts.
-func (t Task) configureCorosync(o *state.Observation) step.Plan {
-	c := o.Corosync()
-	warnings := each(t.TimingConflicts(plan.Links(t.Settings, c)), func(text string) step.Plan { return step.One(step.Step{Warning: text}) })
-	link := plan.LinkOptions(t.Settings, c).Strings()
-	if !c.IsCluster() {
-		args := []string{"pcs", "cluster", "setup", t.Name}
-		for _, n := range t.Nodes {
-			args = append(append(args, n.Name), withPrefix("addr=", n.Links)...)
-		}
-		args = slices.Concat(args, []string{"transport", "knet"}, slices.Repeat(append([]string{"link"}, link...), len(t.Nodes[0].Links)),
-			[]string{"totem"}, plan.Totem(t.Settings).Strings(), []string{"--enable", "--start", "--wait=120"})
-		return step.Sequence(warnings, step.Change("cluster "+t.Name+" created and started", args...).
-			WithRemedy("First run holdfast-cluster prepare on every node. It removes the default cluster of Debian, and reports a node that belongs to another cluster."))
+func (t Task) warnOfTiming(o *state.Observation) step.Plan {
+	return each(t.TimingConflicts(plan.Links(t.Settings, o.Corosync())), func(text string) step.Plan { return step.One(step.Step{Warning: text}) })
+}
+
+// createCluster edits the configuration during the 20 s for which a new cluster has no DC (dc-deadtime). It pushes the
+// result only when all nodes are online, because Pacemaker would fence a node that is late.
+func (t Task) createCluster(o *state.Observation) step.Plan {
+	args := []string{"pcs", "cluster", "setup", t.Name}
+	for _, n := range t.Nodes {
+		args = append(append(args, n.Name), withPrefix("addr=", n.Links)...)
 	}
-	plans := []step.Plan{warnings, t.startCluster(o)}
+	link := append([]string{"link"}, plan.LinkOptions(t.Settings, o.Corosync()).Strings()...)
+	args = slices.Concat(args, []string{"transport", "knet"}, slices.Repeat(link, len(t.Nodes[0].Links)),
+		[]string{"totem"}, plan.Totem(t.Settings).Strings(), []string{"--enable", "--start"})
+	if t.DryRun { // it prints no waits of its own, but its commands must work in a shell
+		args = append(args, "--wait=120")
+	}
+	// The DC would create the set of the properties, and so would the push.
+	createSet := func(*state.Observation, state.Cluster) step.Plan {
+		return step.Quiet("crm_attribute", "--type", "crm_config", "--name", "no-quorum-policy", "--update", "stop")
+	}
+	return step.Sequence(
+		step.Change("cluster "+t.Name+" created and started", args...).
+			WithRemedy("First run holdfast-cluster prepare on every node. It removes the default cluster of Debian, and reports a node that belongs to another cluster."),
+		t.unlessDry(t.decide(createSet)),
+		t.push(plan.Pacemaker(t.Settings, state.CIB{}), t.awaitOnline()))
+}
+
+func (t Task) awaitOnline() step.Plan {
+	return t.await(joinLimit, "every node to be online", func(_ *state.Observation, c state.Cluster) string {
+		offline := where(t.Names(), func(node string) bool { return !c.Node(node).Online })
+		return cmp.Or(reasonIf(!c.HasDC, "the cluster has no DC yet"), reasonIf(len(offline) > 0, append(offline, "")[0]+" is not online"))
+	})
+}
+
+func (t Task) updatePacemaker(o *state.Observation, c state.Cluster) step.Plan {
+	if t.DryRun && len(c.Members) == 0 { // setup would start the cluster
+		c.CIB = o.SavedCIB()
+	}
+	return t.push(plan.Pacemaker(t.Settings, c.CIB), nil)
+}
+
+// updateCorosync starts the cluster of Corosync, and changes its links and timeouts.
+func (t Task) updateCorosync(o *state.Observation) step.Plan {
+	c := o.Corosync()
+	link := plan.LinkOptions(t.Settings, c).Strings()
+	plans := []step.Plan{t.startCluster(o)}
 	for i := c.Links(); i < len(t.Nodes[0].Links); i++ {
 		args := []string{"pcs", "cluster", "link", "add"}
 		for _, n := range t.Nodes {
@@ -160,7 +184,8 @@ func (t Task) updateLinks(o *state.Observation) step.Plan {
 
 // push edits a copy of the CIB, and pushes it as one change. So the cluster never runs with an incomplete
 // configuration, for example without the constraint that keeps the floating IP on a node with a promoted server.
-func (t Task) push(edits []plan.Edit) step.Plan {
+// wait runs between the edits and the push.
+func (t Task) push(edits []plan.Edit, wait step.Plan) step.Plan {
 	if len(edits) == 0 {
 		return nil
 	}
@@ -182,6 +207,7 @@ func (t Task) push(edits []plan.Edit) step.Plan {
 		step.If(len(secrets) > 0, step.Decide(func(o *state.Observation) step.Plan {
 			return step.One(step.Step{Write: &step.Write{Path: file, Text: strings.NewReplacer(secrets...).Replace(o.Read(file)), IsPrivate: true}})
 		})),
+		wait,
 		t.unlessDry(step.Decide(func(o *state.Observation) step.Plan { return refuseRestarts(o, file) })),
 		step.Change("configuration of the cluster written", "pcs", "cluster", "cib-push", "new.xml", "diff-against=old.xml"),
 	).In(t.Work)

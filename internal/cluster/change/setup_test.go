@@ -35,6 +35,20 @@ func TestSetupIsInterruptedAfterEachStep(t *testing.T) {
 	}
 }
 
+// Pacemaker would fence a node that is late.
+func TestSetupPushesOnlyWhenAllNodesAreOnline(t *testing.T) {
+	t.Parallel()
+	w := newMachines(t, threeNodes, withFences)
+	w.operate(w.doAtOnce("prepare")...)
+	w.after("cluster setup", func(*process) { w.node("db3").stopPacemaker() })
+	p := w.do("db1", "setup").waits("db3 is not online").runs("resource create")
+	w.expectEvents("push", "")
+	w.node("db3").startPacemaker()
+	w.run()
+	p.succeeds()
+	w.expectEvents("push", "db1")
+}
+
 func TestPrepareAndSetupAreRejected(t *testing.T) {
 	t.Parallel()
 	nodes := func(nodes string) func(*machine) { return func(m *machine) { m.configure(nodes, withFences) } }

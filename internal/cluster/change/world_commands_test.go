@@ -31,6 +31,8 @@ func (m *machine) execute(c state.Command) state.Result {
 		return failure("could not connect")
 	case program == "cibadmin":
 		return m.changeProperties(args[1], last)
+	case program == "crm_attribute" && args[1] == "--type" && !slices.Contains(args, "--set-name"):
+		m.setProperty("cib-bootstrap-options", after("--name"), last)
 	case program == "crm_attribute" && args[1] == "--type":
 		if m.sets[after("--set-name")] == nil {
 			m.t.Errorf("%s creates a turn without a node: %s", m.name, line)
