@@ -110,7 +110,7 @@ deb: ## build the Debian packages in build/deb
 
 .PHONY: conformance-deb
 # Run lintian, check that the packages build reproducibly, and build them on Debian 13.
-conformance-deb:
+conformance-deb: deb
 	@packaging/preflight test
 	tests/package/check
 
