@@ -174,11 +174,7 @@ func (f follower) next(o *state.Observation) step.Plan {
 			news, f.hasChanged = append(news, step.One(step.Step{IsChange: true})), true
 		}
 		f.printed[node], f.isDone[node] = p.Count, f.isDone[node] || p.Outcome == state.Done || r.ID == f.id && r.Nodes[node] == state.Done
-		// Without Pacemaker, a worker cannot store its failure, and no new one starts.
-		failures = append(failures, step.If(err == nil && r.ID == f.id && p.Outcome == state.Failed && !c.Node(node).Online,
-			step.Failf("%s has failed on %s: %s. To go on, run on %[2]s: holdfast-cluster %[1]s", f.Action, node, strings.TrimRight(p.Error, ".\n"))))
-		failures = append(failures, step.If(r.ID == f.id && r.Nodes[node] == state.Failed,
-			step.Failf("%s has failed on %s: %s. To go on, repeat this command; to give up, run: holdfast-cluster abort", f.Action, node, strings.TrimRight(p.Error, ".\n"))))
+		failures = append(failures, step.If(r.ID == f.id, f.failure(c, node, p)))
 	}
 	end := step.Summarize("every node has finished holdfast-cluster " + f.Action)
 	switch unfinished := where(f.Names(), func(node string) bool { return !f.isDone[node] }); {
@@ -196,6 +192,20 @@ func (f follower) next(o *state.Observation) step.Plan {
 		end = step.Failf("holdfast-cluster %s was aborted before %s had finished, unless you have finished it there without --all", f.Action, list(unfinished))
 	}
 	return step.Sequence(step.Sequence(news...), step.Sequence(failures...), end)
+}
+
+// failure ends the command if the worker of a node has failed.
+func (f follower) failure(c state.Cluster, node string, p state.Progress) step.Plan {
+	var remedy string
+	switch {
+	case p.Outcome == state.Failed && !c.Node(node).Online: // without Pacemaker, it cannot store that, and no new worker starts
+		remedy = "run on " + node + ": holdfast-cluster " + f.Action
+	case c.Request().Nodes[node] == state.Failed:
+		remedy = "repeat this command; to give up, run: holdfast-cluster abort"
+	default:
+		return nil
+	}
+	return step.Failf("%s has failed on %s: %s. To go on, %s", f.Action, node, strings.TrimRight(p.Error, ".\n"), remedy)
 }
 
 // ErrWithdrawn ends a worker whose request was aborted, or has got other options.

@@ -44,12 +44,12 @@ func (t Task) Upgrade() step.Plan {
 		}),
 		t.requireMember(), t.requireNoOtherRequest(), updateLists(),
 		step.Decide(func(o *state.Observation) step.Plan {
-			// The other nodes could reject a server that keeps an old version.
-			held := strings.Fields(o.Output("apt-mark", "showhold").Stdout)
-			kept := where(o.Updates().Kept, func(name string) bool { return !slices.Contains(held, name) })
 			if failure := o.Updates().Failure; failure != "" && !o.IsHalfInstalled() && !t.DryRun { // the upgrade repairs that
 				return refuse(failure)
 			}
+			// The other nodes could reject a server that keeps an old version.
+			held := strings.Fields(o.Output("apt-mark", "showhold").Stdout)
+			kept := where(o.Updates().Kept, func(name string) bool { return !slices.Contains(held, name) })
 			return step.If(len(kept) > 0, step.Failf("apt cannot upgrade %s; to see the reason, run: apt-get --simulate install %[1]s. To keep the old version on every node, run there: apt-mark hold %[1]s", list(kept)))
 		}),
 		t.roll(func(o *state.Observation, _ state.Cluster) bool { return needsUpgrade(o) }, t.installUpdates()),

@@ -40,10 +40,14 @@ func NewQueryError(r Result) QueryError {
 // clients yields the ways to log in. If root needs a password, Debian's account for state transfers needs none.
 func (o *Observation) clients(yield func([]string) bool) {
 	if yield([]string{Client}) {
-		variables, _ := o.Variables() // then the default
-		socket := cmp.Or(variables["socket"], "/run/mysqld/mysqld.sock")
-		yield([]string{"runuser", "--user", "mysql", "--", Client, "--no-defaults", "--socket=" + socket, "--user=mysql"})
+		yield(o.transferClient())
 	}
+}
+
+func (o *Observation) transferClient() []string {
+	variables, _ := o.Variables() // then the default
+	socket := cmp.Or(variables["socket"], "/run/mysqld/mysqld.sock")
+	return []string{"runuser", "--user", "mysql", "--", Client, "--no-defaults", "--socket=" + socket, "--user=mysql"}
 }
 
 // Client is MariaDB's client. If a command begins with it, a [Source] gives it only the login of root's option files.
@@ -77,11 +81,9 @@ func (o *Observation) Query(statements string, timeout time.Duration) ([][]strin
 
 // Statement returns the command that runs a statement, with an account that can log in.
 func (o *Observation) Statement(statement string) []string {
-	var client []string
-	for client = range o.clients {
-		if o.Output(append(client, "--execute=DO 1")...).OK() || !o.Unit(MariaDB).IsActive() {
-			break
-		}
+	client := []string{Client}
+	if !o.Output(Client, "--execute=DO 1").OK() && o.Unit(MariaDB).IsActive() {
+		client = o.transferClient()
 	}
 	return append(client, "--execute="+statement)
 }
