@@ -18,7 +18,7 @@ func plainCluster(t *testing.T) *world {
 func TestEncryptSetsTheTimeoutsInOrder(t *testing.T) {
 	t.Parallel()
 	w := plainCluster(t)
-	w.doAtOnce("encrypt")[1].succeeds().says("the replication is encrypted").runs(
+	w.doAtOnce("encrypt")[1].succeeds().prints("the replication is encrypted").runs(
 		"inactive_timeout=PT15.000S", "install_timeout=PT10.000S", "suspect_timeout=PT5.000S", "pcs node standby", "pcs node standby",
 		"suspect_timeout=PT0.500S", "install_timeout=PT1.000S", "inactive_timeout=PT1.500S")
 }

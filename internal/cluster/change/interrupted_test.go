@@ -265,7 +265,7 @@ func TestSecondRunChangesNothing(t *testing.T) {
 			for _, p := range w.doAtOnce(again) {
 				p.changesNothing()
 			}
-			w.do("db3", again+" --all").changesNothing().says("nothing to do")
+			w.do("db3", again+" --all").changesNothing().prints("nothing to do")
 			w.do("db1", "restart --all").changesNothing()
 			c.expectRounds(w)
 			w.expectClean()
@@ -280,5 +280,5 @@ func (w *world) request(node, command string) {
 	for !p.hasEnded && len(p.output) == 0 {
 		p.next()
 	}
-	p.says("this goes on if you close the terminal").kill()
+	p.prints("this goes on if you close the terminal").kill()
 }

@@ -36,7 +36,7 @@ func exchange(lost string) func(*world) {
 }
 
 func prepareNew(w *world) {
-	w.do("db4", "add db4").succeeds().says("next, run on the other nodes, one after another: holdfast-cluster add db4")
+	w.do("db4", "add db4").succeeds().prints("next, run on the other nodes, one after another: holdfast-cluster add db4")
 }
 
 // Another node continues the change.
@@ -68,7 +68,7 @@ func TestNodesChangeIsInterruptedAfterEachStep(t *testing.T) {
 					if w.afterStep = nil; p.hasError("killed") || test.on == "db4" && p.succeeds() != nil {
 						p = w.do(test.again, test.command)
 					}
-					p.succeeds().says(reasonIf(test.before == fiveNodes, "still out of service: db5"))
+					p.succeeds().prints(reasonIf(test.before == fiveNodes, "still out of service: db5"))
 					w.expectNodes(p, test.after)
 				})
 			})
@@ -98,8 +98,8 @@ func TestNodesChangeOnTwoNodesAtOnce(t *testing.T) {
 	var second *process
 	w.after("cibadmin --create", func(*process) { second = w.start("db2", "add db4") })
 	first := w.do("db1", "add db4")
-	first.succeeds().says("use an odd number of nodes")
-	second.succeeds().says("waiting: holdfast-cluster add db4 is running on db1")
+	first.succeeds().prints("use an odd number of nodes")
+	second.succeeds().prints("waiting: holdfast-cluster add db4 is running on db1")
 	w.expectEvents("added", "db4")
 	w.expectNodes(second, fourNodes)
 }
@@ -130,7 +130,7 @@ func TestNodesChangeIsRejected(t *testing.T) {
 		{"replace while another machine is not fenced", fiveNodes, fiveNodes, "replace db4", "db1", unclean("db5"), "Pacemaker could not fence db5"},
 		{"replace a node that is not fenced", fourNodes, fourNodes, "replace db4", "db1", unclean("db4"), "pcs stonith confirm db4"},
 		{"remove a node that is not fenced", fourNodes, threeNodes, "remove db4", "db1", unclean("db4"), "pcs stonith confirm db4"},
-		{"add during an upgrade", threeNodes, fourNodes, "add db4", "db1", func(w *world) { w.giveTurn("db2", "upgrade") }, "db2 has not finished holdfast-cluster upgrade"},
+		{"add during an upgrade", threeNodes, fourNodes, "add db4", "db1", func(w *world) { w.setTurn("db2", "upgrade") }, "db2 has not finished holdfast-cluster upgrade"},
 		{"add during encrypt", threeNodes, fourNodes, "add db4", "db1", func(w *world) {
 			w.node("db1").write(state.OptionFile, "# encryption: optional\n")
 		}, "db4 would use ENCRYPTION=yes, but the servers run with ENCRYPTION=optional"},

@@ -20,7 +20,7 @@ func bookwormCluster(t *testing.T) *world {
 // upgradeRelease upgrades a node, with its reboot, and returns the run after the reboot.
 func (w *world) upgradeRelease(node, message string) *process {
 	w.t.Helper()
-	w.do(node, releaseCommand).fails(node + " must be rebooted to use Debian 13").says(message)
+	w.do(node, releaseCommand).fails(node + " must be rebooted to use Debian 13").prints(message)
 	w.node(node).reboot()
 	return w.do(node, releaseAction).succeeds()
 }
@@ -39,14 +39,14 @@ func TestReleaseUpgrade(t *testing.T) {
 	t.Parallel()
 	w := bookwormCluster(t)
 	w.do("db2", releaseAction+" --dry-run").succeeds().runs("standby db2", "cluster stop", "systemctl mask", "--wsrep-recover", "sed", "full-upgrade", "mariadb-upgrade", "unmask", "unstandby")
-	w.upgradeRelease("db2", "db2 can return to Debian 12 only as a newly installed machine").says("upgrade the other nodes soon")
+	w.upgradeRelease("db2", "db2 can return to Debian 12 only as a newly installed machine").prints("upgrade the other nodes soon")
 	w.now = w.now.AddDate(0, 1, 0)
 	for _, command := range []string{"restart --force", "upgrade", "rekey"} {
 		w.do("db3", command).fails("db3 has Debian 12, but the upgrade to Debian 13 has begun on db2")
 	}
 	w.upgradeRelease("db3", "only by restoring a backup. Upgrade db1 next")
-	w.upgradeRelease("db1", "db1 is the last node with Debian 12").says("all nodes have Debian 13; now make a full backup")
-	w.do("db2", releaseCommand).changesNothing().says("every node has Debian 13")
+	w.upgradeRelease("db1", "db1 is the last node with Debian 12").prints("all nodes have Debian 13; now make a full backup")
+	w.do("db2", releaseCommand).changesNothing().prints("every node has Debian 13")
 	for _, event := range []string{"standby", "recover", "install", "start"} {
 		w.expectEvents(event, "db2 db3 db1")
 	}
@@ -107,7 +107,7 @@ func TestReleaseUpgradeOfANodeThatCannotRejoin(t *testing.T) {
 			w.run()
 			w.do("db3", releaseAction).fails("nothing is changed yet")
 			w.after("unmask", func(*process) { m.isBroken = false })
-			w.upgradeRelease("db3", "Upgrade db1 next").says("db3 has Debian 13")
+			w.upgradeRelease("db3", "Upgrade db1 next").prints("db3 has Debian 13")
 			w.expectEvents("standby", "")
 			w.expectClean(mark(releaseAction))
 		})
@@ -187,7 +187,7 @@ func TestReleaseChecks(t *testing.T) {
 	}{
 		{"no problem", "", func(*machine) {}, passed},
 		{"another release", "", func(m *machine) { m.write(state.OSReleaseFile, "VERSION_CODENAME=bullseye\n") }, "this machine has the release bullseye"},
-		{"upgrade of another node", "", func(m *machine) { m.giveTurn("db3", "upgrade") }, "db3 has not finished holdfast-cluster upgrade"},
+		{"upgrade of another node", "", func(m *machine) { m.setTurn("db3", "upgrade") }, "db3 has not finished holdfast-cluster upgrade"},
 		{"floating IP", "", func(m *machine) { m.vip = "db2" }, "db2 has the floating IP, so it must be the last node"},
 		{"failed server", "", func(m *machine) { m.node("db3").switchOff() }, "db2 cannot be upgraded now, because the server is not promoted on db3"},
 		{"older Holdfast", "", func(m *machine) { clear(m.attributes["db3"]) }, "db3 may have older packages than db2"},

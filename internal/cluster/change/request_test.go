@@ -13,7 +13,7 @@ func TestAllPrintsTheProgressOfEachNode(t *testing.T) {
 	w.onAll(offerKernel)
 	p := w.do("db1", "upgrade --all")
 	for _, node := range []string{"db2", "db3", "db1"} {
-		p.says(node + ": waiting: " + node + " must be rebooted to use the new packages; reboot it now").waits("nodes have finished")
+		p.prints(node + ": waiting: " + node + " must be rebooted to use the new packages; reboot it now").waits("nodes have finished")
 		w.node(node).reboot()
 		w.run()
 	}
@@ -21,7 +21,7 @@ func TestAllPrintsTheProgressOfEachNode(t *testing.T) {
 	w.expectEvents("install", "db2 db3 db1")
 	w.expectClean()
 	w.onAll(changeOptions)
-	p = w.do("db3", "restart --all").succeeds().says("every node has finished holdfast-cluster restart")
+	p = w.do("db3", "restart --all").succeeds().prints("every node has finished holdfast-cluster restart")
 	p.expect(p.hasChanged, "a change")
 }
 
@@ -74,7 +74,7 @@ func TestWorkersWaitForANodeThatReboots(t *testing.T) {
 	w := outdatedCluster(t)
 	w.request("db1", "upgrade")
 	w.node("db3").switchOff()
-	p := w.do("db1", "upgrade --all").says("db2: waiting: the server is not promoted on db3").waits("0 of 3 nodes have finished")
+	p := w.do("db1", "upgrade --all").prints("db2: waiting: the server is not promoted on db3").waits("0 of 3 nodes have finished")
 	p.expect(w.property("holdfast-turn") == "", "no turn")
 	w.node("db3").reboot()
 	w.run()
@@ -101,7 +101,7 @@ func TestAllIsRejected(t *testing.T) {
 		{"old program", "upgrade", func(w *world) { w.node("db3").setState(state.Service, "inactive") }, "db3 has the old holdfast-cluster"},
 		{"no service here", "upgrade", func(w *world) { w.node("db1").setState(state.Service, "failed") }, "db1 has the old holdfast-cluster, or holdfast-cluster.service does not run"},
 		{"offline", "restart", func(w *world) { w.node("db3").switchOff() }, "db3 is offline; --all needs every node"},
-		{"another change", "restart", func(w *world) { w.giveTurn("db2", "upgrade") }, "db2 has not finished holdfast-cluster upgrade"},
+		{"another change", "restart", func(w *world) { w.setTurn("db2", "upgrade") }, "db2 has not finished holdfast-cluster upgrade"},
 		{"missing key", "rekey", func(w *world) { offerSecret(w.node("db2")) }, "/etc/pacemaker/authkey.new is missing on db1 db3"},
 	} {
 		t.Run(test.name, func(t *testing.T) {
@@ -136,7 +136,7 @@ func TestAbortAfterEachStep(t *testing.T) {
 		w.do("db1", "upgrade --all")
 		for _, p := range w.processes {
 			if p.command == "abort" {
-				p.succeeds().says("holdfast-cluster upgrade --all is aborted")
+				p.succeeds().prints("holdfast-cluster upgrade --all is aborted")
 				w.processes[0].fails("holdfast-cluster upgrade was aborted before db1")
 			}
 			p.expect(p.hasEnded, "an end")
@@ -156,9 +156,9 @@ func TestAbort(t *testing.T) {
 		{"killed command", "abort", func(*machine) {}, "the turn of db2 for holdfast-cluster upgrade is ended", "", false},
 		{"dry run", "abort --dry-run", func(*machine) {}, "", "", true},
 		{"incomplete packages", "abort", func(m *machine) { m.isHalfInstalled = true }, "run there: holdfast-cluster upgrade, and then: pcs node unstandby db2", "", true},
-		{"release upgrade", "abort", func(m *machine) { m.giveTurn("db2", releaseAction) }, "its packages may be incomplete", "", true},
-		{"release upgrade without Pacemaker", "abort", func(m *machine) { m.giveTurn("db2", releaseAction); m.switchOff() }, "", "db2 does not report whether", true},
-		{"removal", "abort", func(m *machine) { m.giveTurn("db1", "remove db2") }, "db2 stays in standby; to finish its removal", "", true},
+		{"release upgrade", "abort", func(m *machine) { m.setTurn("db2", releaseAction) }, "its packages may be incomplete", "", true},
+		{"release upgrade without Pacemaker", "abort", func(m *machine) { m.setTurn("db2", releaseAction); m.switchOff() }, "", "db2 does not report whether", true},
+		{"removal", "abort", func(m *machine) { m.setTurn("db1", "remove db2") }, "db2 stays in standby; to finish its removal", "", true},
 		{"lost node", "abort", (*machine).switchOff, "when it can serve, run: pcs node unstandby db2", "", true},
 		{"running command", "abort --force", func(m *machine) {
 			m.transient["galera-stopping"] = "true"
@@ -172,10 +172,10 @@ func TestAbort(t *testing.T) {
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			w := outdatedCluster(t)
-			w.giveTurn("db2", "upgrade")
+			w.setTurn("db2", "upgrade")
 			w.attributes["db2"]["standby"] = "on"
 			test.prepare(w.node("db2"))
-			p := w.do("db3", test.command).says(test.message)
+			p := w.do("db3", test.command).prints(test.message)
 			if test.failure == "" {
 				p.succeeds().expect(p.hasChanged, "a change")
 			} else {
@@ -189,7 +189,7 @@ func TestAbort(t *testing.T) {
 
 func TestAbortWithoutAChange(t *testing.T) {
 	t.Parallel()
-	newCluster(t, threeNodes, "").do("db1", "abort").changesNothing().says("no change is in progress: nothing to do")
+	newCluster(t, threeNodes, "").do("db1", "abort").changesNothing().prints("no change is in progress: nothing to do")
 }
 
 func TestAbortFailsIfTheRequestStays(t *testing.T) {

@@ -50,9 +50,9 @@ func TestRollingChangeStopsAtAProblem(t *testing.T) {
 	w.do("db3", "upgrade").fails(refusal)
 	w.do("db2", "restart").fails(refusal)
 	solve()
-	w.do("db2", "upgrade").succeeds().says("not finished yet: db1 db3; run holdfast-cluster upgrade there")
-	w.do("db3", "upgrade").succeeds().says("not finished yet: db1; run")
-	w.do("db1", "upgrade").succeeds().says("every node has finished")
+	w.do("db2", "upgrade").succeeds().prints("not finished yet: db1 db3; run holdfast-cluster upgrade there")
+	w.do("db3", "upgrade").succeeds().prints("not finished yet: db1; run")
+	w.do("db1", "upgrade").succeeds().prints("every node has finished")
 	w.expectEvents("standby", "db2 db3 db1")
 	w.expectClean()
 }
@@ -80,7 +80,7 @@ func TestRollingChangeRequiresAllServers(t *testing.T) {
 	t.Parallel()
 	for name, prepare := range map[string]func(*world){
 		"new":                       func(*world) {},
-		"interrupted":               func(w *world) { w.giveTurn("db2", "upgrade") },
+		"interrupted":               func(w *world) { w.setTurn("db2", "upgrade") },
 		"second change of this day": func(w *world) { w.markFinished("db2", "upgrade", time.Hour) },
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -109,12 +109,12 @@ func TestNodeWaitsWithoutTheTurn(t *testing.T) {
 		{"marks without a time", "db1", func(w *world) {
 			w.attributes["db2"]["holdfast-restart"], w.attributes["db3"]["holdfast-restart"] = "finished", "finished"
 		}, ""},
-		{"turn of a killed command", "db2", func(w *world) { w.giveTurn("db3", "upgrade") }, "holdfast-cluster upgrade was interrupted on db3"},
+		{"turn of a killed command", "db2", func(w *world) { w.setTurn("db3", "upgrade") }, "holdfast-cluster upgrade was interrupted on db3"},
 		{"turn of the released script", "db2", func(w *world) {
-			w.giveTurn("db3", "upgrade")
+			w.setTurn("db3", "upgrade")
 			w.node("db3").setState(state.Service, "inactive")
 		}, "holdfast-cluster upgrade is running on db3"},
-		{"turn of a removed node", "db2", func(w *world) { w.giveTurn("db9", "remove db9") }, ""},
+		{"turn of a removed node", "db2", func(w *world) { w.setTurn("db9", "remove db9") }, ""},
 		{"full disk of a peer", "db2", func(w *world) {
 			w.node("db3").transient = map[string]string{"galera-unfit-for-reading": "true", "galera-state": "disk full"}
 		}, "the server of db3 cannot serve clients (disk full)"},
@@ -282,7 +282,7 @@ func TestUpgrade(t *testing.T) {
 		t.Run(test.name, func(t *testing.T) {
 			w := newCluster(t, threeNodes, "")
 			test.prepare(w.node("db2"))
-			if p := w.do("db2", "upgrade").runs(test.commands...).says(test.message); test.failure == "" {
+			if p := w.do("db2", "upgrade").runs(test.commands...).prints(test.message); test.failure == "" {
 				p.succeeds()
 			} else {
 				p.fails(test.failure)

@@ -115,7 +115,7 @@ func (p *process) publish(edit func(*state.Progress)) {
 	p.machine.write(state.ProgressFile, string(text))
 }
 
-func (p *process) say(message string) {
+func (p *process) addMessage(message string) {
 	p.output = append(p.output, message)
 	p.publish(func(progress *state.Progress) {
 		progress.Count, progress.Messages = progress.Count+1, []string{message}
@@ -137,7 +137,7 @@ func (p *process) next() bool {
 		p.end(errors.New("the action would have to wait: " + s.Waiting))
 	case s.Waiting != "":
 		if s.Waiting != p.waiting {
-			p.say("waiting: " + s.Waiting)
+			p.addMessage("waiting: " + s.Waiting)
 		}
 		p.waiting = s.Waiting
 		return wasSilent && m.silence == 0
@@ -178,7 +178,7 @@ func (p *process) apply(s step.Step) {
 		}
 	}
 	if text := s.Message + s.Warning + s.Summary; text != "" {
-		p.say(text + reasonIf(s.Summary != "" && !p.hasChanged, ": nothing to do"))
+		p.addMessage(text + reasonIf(s.Summary != "" && !p.hasChanged, ": nothing to do"))
 	}
 	if script == "" {
 		return
@@ -289,7 +289,7 @@ func (p *process) waits(text string) *process {
 	return p.expect(!p.hasEnded && strings.Contains(p.waiting, text), "a wait for "+text)
 }
 
-func (p *process) says(text string) *process {
+func (p *process) prints(text string) *process {
 	p.machine.t.Helper()
 	return p.expect(strings.Contains(strings.Join(p.output, "\n"), text), "the message "+text)
 }

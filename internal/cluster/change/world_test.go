@@ -380,8 +380,8 @@ func (w *world) property(name string) string {
 	return ""
 }
 
-// giveTurn creates a turn as the released script does.
-func (w *world) giveTurn(node, change string) {
+// setTurn creates a turn as the released script does.
+func (w *world) setTurn(node, change string) {
 	w.setProperty("holdfast-turn", "holdfast-turn", node)
 	w.setProperty("holdfast-turn", "holdfast-change", change)
 }

@@ -69,7 +69,7 @@ func publishes(node string, level fitness.Level, cause fitness.Cause, reason str
 	}
 }
 
-func standby(members ...string) func(*machine) {
+func withDB3InStandby(members ...string) func(*machine) {
 	return func(m *machine) {
 		m.Nodes["db3"] = &statetest.Node{State: `online="true" standby="true"`}
 		m.Peers["db3"] = &state.Report{Node: "db3", ServerError: state.ErrServerDown.Error(), IsServerSilent: true}
@@ -102,8 +102,8 @@ func TestVerdict(t *testing.T) {
 		summary string
 		later   string // a part of the other lines, with single blanks
 	}{
-		{"standby with an arbitrator", standby("db1", "db2", "arbitrator-db3"), 1, safe, "db3 standby - - - arbitrator -"},
-		{"standby without one", standby("db1", "db2"), 1, atRisk + "Galera has only 2 vote(s).", "Warning: db3 does not serve: standby"},
+		{"standby with an arbitrator", withDB3InStandby("db1", "db2", "arbitrator-db3"), 1, safe, "db3 standby - - - arbitrator -"},
+		{"standby without one", withDB3InStandby("db1", "db2"), 1, atRisk + "Galera has only 2 vote(s).", "Warning: db3 does not serve: standby"},
 		{"lost node", func(m *machine) { lose(m, "db3", `online="false" unclean="true"`); m.SetMembers("db1", "db2") },
 			1, atRisk + "only 2 of 3 nodes are online.", "db3 unclean - - - none -"},
 		{"no quorum", func(m *machine) {
