@@ -60,7 +60,7 @@ var allowedImports = map[string][]string{
 	"internal/cluster/change":          {"internal/cluster/config", "internal/cluster/state", "internal/cluster/step", "internal/cluster/plan", "internal/fitness"},
 	"internal/cluster/check":           {"internal/cluster/config", "internal/cluster/state", "internal/cluster/plan", "internal/cluster/change", "internal/options", "internal/settings", "internal/wsrep"},
 	"internal/cluster/status":          {"crmbridge/backup", "crmbridge/incident", "internal/cluster/state", "internal/cluster/check", "internal/crm", "internal/fitness", "internal/wsrep"},
-	"internal/cluster/peers":           {"crmbridge/corosync", "crmbridge/qb"},
+	"internal/cluster/peers":           {"crmbridge/corosync"},
 	"internal/cluster/host":            {"internal/atomicfile", "internal/backup/server", "internal/cluster/", "internal/settings"},
 	"internal/program":                 {},
 	"internal/wsrep":                   {"agents/galera/bootstrap", "internal/proc"},

@@ -4,6 +4,8 @@
 // this partition has quorum. A [Map] reads the configuration map; [Map.Settings] returns the node
 // list and the timers.
 //
+// A Group exchanges messages with the processes of all nodes that have joined it.
+//
 // Corosync accepts clients that run as root, or whose effective group is haclient, which Pacemaker
 // registers (pcmkd_corosync.c). A supplementary group is not enough.
 //

@@ -1,3 +1,5 @@
+// Package peers lets holdfast-cluster ask the other nodes, over a process group of Corosync. So it needs no port and no
+// account of its own, and its messages are encrypted like those of Pacemaker. Only root and the group haclient can join.
 package peers
 
 import (
@@ -7,6 +9,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"holdfast/crmbridge/corosync"
 )
 
 const (
@@ -24,43 +28,43 @@ type message struct {
 	Answer   json.RawMessage `json:"answer,omitempty"`
 }
 
-func (g group) sendMessage(ctx context.Context, m message) error {
+func send(ctx context.Context, g corosync.Group, m message) error {
 	payload, err := json.Marshal(m)
 	if err != nil {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(ctx, sendTimeout)
 	defer cancel()
-	return g.send(ctx, payload)
+	return g.Send(ctx, payload)
 }
 
 // Ask returns the answers of the other nodes. It waits until each node with a member of the group has answered, at most
 // until ctx ends. A node without [Serve] is no member, so it costs no time.
 func Ask(ctx context.Context, node, question string) ([][]byte, error) {
-	g, err := join(ctx, groupName)
+	g, err := corosync.JoinGroup(ctx, groupName)
 	if err != nil {
 		return nil, err
 	}
 	defer g.Close()
 	id := rand.Text()
-	if err := g.sendMessage(ctx, message{ID: id, Question: question, Asker: node}); err != nil {
+	if err := send(ctx, g, message{ID: id, Question: question, Asker: node}); err != nil {
 		return nil, err
 	}
 	var answers [][]byte
-	var members []member
+	var members []corosync.Member
 	var answered []uint32
-	isMissing := func(m member) bool { return !slices.Contains(answered, m.node) }
+	isMissing := func(m corosync.Member) bool { return !slices.Contains(answered, m.Node) }
 	for len(answered) == 0 || slices.ContainsFunc(members, isMissing) {
-		e, err := g.next(ctx)
+		e, err := g.Next(ctx)
 		if err != nil {
 			return answers, err
 		}
-		if e.members != nil {
-			members = e.members
+		if e.Members != nil {
+			members = e.Members
 		}
 		// The own question returns too, and stands for this node.
-		if m := (message{}); json.Unmarshal(e.payload, &m) == nil && m.ID == id {
-			if answered = append(answered, e.sender.node); m.Answer != nil {
+		if m := (message{}); json.Unmarshal(e.Payload, &m) == nil && m.ID == id {
+			if answered = append(answered, e.Sender.Node); m.Answer != nil {
 				answers = append(answers, m.Answer)
 			}
 		}
@@ -72,7 +76,7 @@ func Ask(ctx context.Context, node, question string) ([][]byte, error) {
 func Serve(ctx context.Context, node string, answer func(question string) []byte) error {
 	joining, cancel := context.WithTimeout(ctx, sendTimeout)
 	defer cancel()
-	g, err := join(joining, groupName)
+	g, err := corosync.JoinGroup(joining, groupName)
 	if err != nil {
 		return err
 	}
@@ -81,12 +85,12 @@ func Serve(ctx context.Context, node string, answer func(question string) []byte
 	defer answering.Wait()
 	slots := make(chan struct{}, 8) // a server that hangs must not make the processes of many questions pile up
 	for {
-		e, err := g.next(ctx)
+		e, err := g.Next(ctx)
 		if err != nil {
 			return err
 		}
 		var m message
-		if json.Unmarshal(e.payload, &m) != nil || m.Question == "" || m.Asker == node {
+		if json.Unmarshal(e.Payload, &m) != nil || m.Question == "" || m.Asker == node {
 			continue
 		}
 		select {
@@ -94,7 +98,7 @@ func Serve(ctx context.Context, node string, answer func(question string) []byte
 			answering.Go(func() {
 				defer func() { <-slots }()
 				if text := answer(m.Question); len(text) <= largestAnswer {
-					_ = g.sendMessage(ctx, message{ID: m.ID, Answer: text}) // the asker has a timeout
+					_ = send(ctx, g, message{ID: m.ID, Answer: text}) // the asker has a timeout
 				}
 			})
 		default:
