@@ -58,7 +58,7 @@ func testAccountsDuringSST(t *testing.T, f *fixture) {
 	f.forceSST(t, "db3")
 	f.run(t, "db1", "pcs", "node", "unstandby", "db3")
 	waitUntil(t, defaultTimeout, "the server on db3 to answer", func(ctx context.Context) (string, bool) {
-		out, err := f.Exec(ctx, "db3", "mariadb", "-e", "SELECT 1")
+		out, err := f.Exec(ctx, "db3", "mariadb", noCausalReads, "-e", "SELECT 1")
 		return out, err == nil
 	})
 	for n := range 40 {

@@ -178,11 +178,15 @@ func (f *fixture) runWithTimeout(t *testing.T, limit time.Duration, node string,
 	return out
 }
 
+// noCausalReads is an option of the client mariadb. Without it, a statement on a node without the floating IP waits
+// while the server lags behind, and fails outside of the primary component.
+const noCausalReads = "--init-command=SET SESSION wsrep_sync_wait=0"
+
 // runSQL runs an SQL statement as root on the server of a node, and returns the trimmed output. If
-// it fails, the test ends.
+// it fails, the test ends. The session has noCausalReads, so it does not show what an application reads.
 func (f *fixture) runSQL(t *testing.T, node, statement string) string {
 	t.Helper()
-	return strings.TrimSpace(f.run(t, node, "mariadb", "-N", "-B", "-e", statement))
+	return strings.TrimSpace(f.run(t, node, "mariadb", noCausalReads, "-N", "-B", "-e", statement))
 }
 
 // readStatus returns the state of the cluster according to Pacemaker on a node.
@@ -304,7 +308,7 @@ func (f *fixture) pollSynced(ctx context.Context, nodes ...string) error {
 	want := fmt.Sprintf("%d,Primary,Synced", len(nodes))
 	for _, node := range nodes {
 		err := lab.WaitFor(ctx, f.timeout, "the server on "+node+" to be synced", func(ctx context.Context) (string, bool) {
-			out, err := f.Exec(ctx, node, "mariadb", "-N", "-B", "-e", query)
+			out, err := f.Exec(ctx, node, "mariadb", noCausalReads, "-N", "-B", "-e", query)
 			if err != nil {
 				return err.Error(), false
 			}

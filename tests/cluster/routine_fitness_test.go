@@ -30,7 +30,7 @@ func fitnessCases() []routineCase {
 func (f *fixture) startSession(t *testing.T, node, statements string) (end func()) {
 	t.Helper()
 	unit := fmt.Sprintf("session-%d", time.Now().UnixNano())
-	f.run(t, node, "systemd-run", "--quiet", "--collect", "--unit", unit, "mariadb", "-e", statements)
+	f.run(t, node, "systemd-run", "--quiet", "--collect", "--unit", unit, "mariadb", noCausalReads, "-e", statements)
 	return func() { _, _ = f.Exec(context.WithoutCancel(t.Context()), node, "systemctl", "stop", unit) } // it may have ended
 }
 

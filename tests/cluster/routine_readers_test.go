@@ -174,7 +174,8 @@ func (f *fixture) testReaderFailures(t *testing.T, node, address string, starts 
 // applier threads while another server writes.
 func (f *fixture) delayServer(t *testing.T, node string) {
 	t.Helper()
-	f.changeNode(t, node, "systemd-run --unit=read-lock mariadb -e 'FLUSH TABLES WITH READ LOCK; DO SLEEP(3600)'", "systemctl stop read-lock")
+	f.changeNode(t, node, "systemd-run --unit=read-lock mariadb '"+noCausalReads+"' -e 'FLUSH TABLES WITH READ LOCK; DO SLEEP(3600)'",
+		"systemctl stop read-lock")
 	waitUntil(t, f.timeout, "the read lock on "+node, func(context.Context) (string, bool) {
 		n := f.runSQL(t, node, "SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE INFO = 'DO SLEEP(3600)'")
 		return n, n == "1"

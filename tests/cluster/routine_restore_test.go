@@ -226,7 +226,7 @@ func (f *fixture) restoreAccounts(ctx context.Context) error {
 		for _, node := range lab.NodeNames() {
 			ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 			defer cancel()
-			if _, err := f.Exec(ctx, node, "mariadb", "-e", "SELECT 1"); err == nil {
+			if _, err := f.Exec(ctx, node, "mariadb", noCausalReads, "-e", "SELECT 1"); err == nil {
 				return "", true
 			}
 			out, err := f.Exec(ctx, node, "runuser", "-u", "mysql", "--", "mariadb", "-u", "mysql", "-e", statements)

@@ -185,7 +185,7 @@ func (f *fixture) powerOn(t *testing.T, nodes ...string) {
 func (f *fixture) waitArbitrator(t *testing.T, node string) {
 	t.Helper()
 	waitUntil(t, f.timeout, "an arbitrator in the view of "+node, func(ctx context.Context) (string, bool) {
-		out, err := f.Exec(ctx, node, "mariadb", "-N", "-B", "-e", "SELECT node_name FROM mysql.wsrep_cluster_members")
+		out, err := f.Exec(ctx, node, "mariadb", noCausalReads, "-N", "-B", "-e", "SELECT node_name FROM mysql.wsrep_cluster_members")
 		return fmt.Sprintf("members %q, error %v", out, err), err == nil && strings.Contains(out, "arbitrator-")
 	})
 	f.waitPrimaryComponent(t, node, len(lab.NodeNames()))

@@ -47,7 +47,7 @@ func (c *checker) checkTransferAccount() {
 
 // TablesQuery returns each table with its engine, and then each table with a primary key and "PRI". InnoDB also uses a
 // unique key without NULL as one, and COLUMN_KEY says so. A join of these views would take minutes with many tables.
-const TablesQuery = `SET SESSION wsrep_sync_wait=0, lock_wait_timeout=5;
+const TablesQuery = `SET SESSION lock_wait_timeout=5;
 SELECT CONCAT(TABLE_SCHEMA, '.', TABLE_NAME), IF(TABLE_TYPE = 'SEQUENCE' AND ENGINE = 'InnoDB', 'PRI', ENGINE) FROM information_schema.TABLES
 WHERE TABLE_SCHEMA NOT IN ('mysql', 'sys', 'information_schema', 'performance_schema') AND ENGINE IS NOT NULL AND TABLE_TYPE <> 'TEMPORARY';
 SELECT DISTINCT CONCAT(TABLE_SCHEMA, '.', TABLE_NAME), 'PRI' FROM information_schema.COLUMNS

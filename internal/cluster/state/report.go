@@ -166,7 +166,7 @@ func (o *Observation) sharedOptions() map[string]string {
 }
 
 // EventsQuery returns the state of the scheduler, and then that of each event.
-const EventsQuery = `SET SESSION wsrep_sync_wait=0; SELECT '', @@GLOBAL.event_scheduler; 
+const EventsQuery = `SELECT '', @@GLOBAL.event_scheduler;
 SELECT CONCAT(db, '.', name), status, UPPER(CONVERT(body USING latin1)) LIKE '%ROW\_COUNT()%' FROM mysql.event`
 
 func (o *Observation) events() *Events {

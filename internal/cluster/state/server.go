@@ -57,12 +57,16 @@ const Client = "mariadb"
 // quickQuery is the timeout for reading the status. A working server answers in milliseconds.
 const quickQuery = 5 * time.Second
 
-// Query returns the rows of statements that change nothing.
+// NoCausalReads begins each query. By default, a session on a node without the floating IP waits until its server has
+// caught up, and fails outside of the primary component.
+const NoCausalReads = "SET SESSION wsrep_sync_wait=0; "
+
+// Query returns the rows of statements that change nothing. They read what this server has, also if it lags behind.
 func (o *Observation) Query(statements string, timeout time.Duration) ([][]string, error) {
 	var err error
 	for client := range o.clients {
 		r := once(o, strings.Join(client, " ")+statements, func() Result {
-			return o.Run(Command{Args: append(client, "--batch", "--skip-column-names", "--execute="+statements), Timeout: timeout})
+			return o.Run(Command{Args: append(client, "--batch", "--skip-column-names", "--execute="+NoCausalReads+statements), Timeout: timeout})
 		})
 		if r.OK() {
 			var rows [][]string
@@ -82,7 +86,7 @@ func (o *Observation) Query(statements string, timeout time.Duration) ([][]strin
 // Statement returns the command that runs a statement, with an account that can log in.
 func (o *Observation) Statement(statement string) []string {
 	client := []string{Client}
-	if !o.Output(Client, "--execute=DO 1").OK() && o.Unit(MariaDB).IsActive() {
+	if !o.Output(Client, "--execute="+NoCausalReads).OK() && o.Unit(MariaDB).IsActive() {
 		client = o.transferClient()
 	}
 	return append(client, "--execute="+statement)
@@ -110,12 +114,12 @@ type Server struct {
 func (s Server) IsSynced() bool { return s.State == "Synced" && s.IsReady }
 
 // ServerQuery returns a name and a value in each row. These statements also work on a server that is not ready.
-const ServerQuery = `SET SESSION wsrep_sync_wait=0; SHOW GLOBAL STATUS WHERE Variable_name LIKE 'wsrep%' OR Variable_name = 'Uptime';
+const ServerQuery = `SHOW GLOBAL STATUS WHERE Variable_name LIKE 'wsrep%' OR Variable_name = 'Uptime';
 SHOW GLOBAL VARIABLES WHERE Variable_name IN ('version', 'port', 'read_only', 'wsrep_provider_options');
 SELECT DISTINCT 'file', GLOBAL_VALUE_PATH FROM information_schema.SYSTEM_VARIABLES WHERE GLOBAL_VALUE_PATH IS NOT NULL`
 
 // MembersQuery fails on a server that is not ready.
-const MembersQuery = `SET SESSION wsrep_sync_wait=0; SELECT node_name FROM mysql.wsrep_cluster_members`
+const MembersQuery = `SELECT node_name FROM mysql.wsrep_cluster_members`
 
 // ErrServerDown means that the server of this node does not run.
 var ErrServerDown = errors.New("mariadb.service is not active")

@@ -72,7 +72,7 @@ func TestServer(t *testing.T) {
 }
 
 func TestServerThatDoesNotAnswer(t *testing.T) {
-	const login = " --batch --skip-column-names --execute=" + state.ServerQuery
+	const login = " --batch --skip-column-names --execute=" + state.NoCausalReads + state.ServerQuery
 	denied, timeout := state.Result{Stderr: "ERROR 1045 (28000): Access denied", Status: 1}, state.Result{Status: state.TimedOut}
 	for _, test := range []struct {
 		name        string
