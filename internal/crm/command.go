@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"os/exec"
 	"strings"
@@ -18,8 +19,13 @@ const killDelay = time.Second
 // runCommand runs one of Pacemaker's tools and returns its standard output. If the tool fails, the
 // error has its standard error. When ctx ends, the tool and its child processes are killed.
 func runCommand(ctx context.Context, name string, args ...string) ([]byte, error) {
+	return runWithInput(ctx, nil, name, args...)
+}
+
+// runWithInput is runCommand with a standard input.
+func runWithInput(ctx context.Context, input io.Reader, name string, args ...string) ([]byte, error) {
 	cmd := exec.CommandContext(ctx, name, args...)
-	cmd.Env = append(os.Environ(), "LC_ALL=C")
+	cmd.Env, cmd.Stdin = append(os.Environ(), "LC_ALL=C"), input
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
 	cmd.WaitDelay = killDelay
