@@ -27,10 +27,14 @@ type forecasts struct {
 	version    cib.Version
 	holders    map[string]string // by resource
 	byResource map[string]decide.Forecast
+	hasFailed  bool
 }
 
 // of returns the forecast for a resource. It stays valid while only the status changes, as it does during a failure.
 func (f forecasts) of(resource string, p placement) decide.Forecast {
+	if f.hasFailed { // the node takes no lease, so it must withdraw its score; a lease that exists goes on
+		return decide.Unmanaged
+	}
 	if f.version.Configuration() != p.version.Configuration() || f.holders[resource] != p.holder(resource).Node {
 		return decide.Outdated
 	}
@@ -53,7 +57,7 @@ func simulate(ctx context.Context, cluster *crm.Cluster, p placement) forecasts 
 			status, err := cluster.Simulate(ctx, holder)
 			if err != nil {
 				log.Printf("could not find the successor for %s: %v", r.id, err)
-				return forecasts{}
+				return forecasts{hasFailed: true}
 			}
 			results[holder] = status
 		}

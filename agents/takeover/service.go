@@ -67,7 +67,7 @@ func (s *service) run(ctx context.Context) {
 			s.applyPlacement(ctx, p)
 		case s.forecasts = <-s.simulated:
 			s.isSimulating = false
-			if s.forecasts.byResource == nil { // it has failed
+			if s.forecasts.hasFailed {
 				s.staleSince, s.changed = time.Now(), time.Now().Add(retryDelay)
 			}
 		case <-timer.C:

@@ -1,0 +1,24 @@
+package main
+
+import (
+	"testing"
+
+	"holdfast/agents/takeover/decide"
+	"holdfast/internal/crm"
+)
+
+// A holder gives its address up for a published successor, so a node that would take no lease must have no score.
+func TestFailedSimulationWithdrawsTheScore(t *testing.T) {
+	t.Setenv("PATH", t.TempDir())
+	p := placement{node: "db1", resources: []resource{{id: "vip"}}}
+	o := decide.Observation{
+		Node: p.node, Server: decide.Server{State: decide.Primary}, IsCurrent: true, Forecast: simulate(t.Context(), crm.New(), p).of("vip", p),
+	}
+	if _, memory := decide.Next(o, decide.Memory{Score: decide.ReadyScore}); memory.Score != 0 {
+		t.Errorf("the score is %d without crm_simulate, want none", memory.Score)
+	}
+	o.Address = decide.Leased
+	if action, _ := decide.Next(o, decide.Memory{}); action != decide.Lease {
+		t.Errorf("the action for a lease is %q without crm_simulate, want that the lease goes on", action)
+	}
+}
