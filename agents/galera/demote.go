@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"time"
 
 	"holdfast/agents/galera/mariadb"
 	"holdfast/ocf"
@@ -18,7 +17,6 @@ func (c *call) demote(ctx context.Context) (ocf.Code, error) {
 	if c.isJoining(ctx) {
 		return ocf.Success, nil
 	}
-	c.endSessions(ctx)
 	crashed := c.hasServerCrashed(ctx)
 	if !crashed && !c.isStopping(ctx) {
 		if err := c.recordLastState(ctx); err != nil {
@@ -79,37 +77,6 @@ func (c *call) updateCachedConfig(ctx context.Context) {
 	defer cancel()
 	if _, err := c.server.Config(ctx, c.serverOptions()); err != nil {
 		c.log.Warn("could not read the server's configuration, so the arbitrator may use the previous options", "error", err)
-	}
-}
-
-// sessionPause is the time between two searches for idle sessions. InnoDB's list of transactions can be
-// 100 ms old.
-const sessionPause = 150 * time.Millisecond
-
-// transactionTimeout is the longest time in which demote waits for open transactions. The rest of its time is
-// for the shutdown of the server.
-const transactionTimeout = 20 * time.Second
-
-// endSessions prepares the stop of the server after a planned move of the floating IP: it ends each session
-// that has no open transaction, and waits for the others. It returns when the node has handed over the
-// floating IP (hand_over of ocf:holdfast:IPaddr2), or after transactionTimeout.
-//
-// It also returns when a server leaves or joins the cluster, or Pacemaker has other work.
-func (c *call) endSessions(ctx context.Context) {
-	limit, members := min(transactionTimeout, c.longestGracePeriod(ctx)/4), ""
-	for begin := c.clock.Now(); c.host.IsHandingOver() && c.clock.Now().Sub(begin) < limit; {
-		st, err := c.queryServer(ctx, answerTimeout)
-		if err != nil || st.ClusterStatus != mariadb.Primary || members != "" && st.Members != members || c.scheduler.mustYield(ctx) {
-			return
-		}
-		members = st.Members
-		if c.clock.Sleep(ctx, sessionPause) != nil {
-			return
-		}
-		if err := c.database.EndIdleSessions(ctx); err != nil {
-			c.log.Warn("could not wait for open transactions, so the shutdown of the server rolls them back", "error", err)
-			return
-		}
 	}
 }
 

@@ -103,8 +103,6 @@ type Database interface {
 	HasLeftCluster(ctx context.Context, datadir string, isViewSaved bool) bool
 	// LastMembers returns the members of the running server's last primary view.
 	LastMembers(ctx context.Context) ([]wsrep.Member, error)
-	// EndIdleSessions ends the sessions of remote clients that do nothing and have no open transaction.
-	EndIdleSessions(ctx context.Context) error
 }
 
 // Cluster is Pacemaker.
@@ -199,9 +197,6 @@ type Host interface {
 	PrepareDirectory(path, user, group string) error
 	// MayWriteFile reports whether path is a regular file to which the user may be able to write.
 	MayWriteFile(path, user string) bool
-	// IsHandingOver reports whether this node still serves the open connections of a floating IP that has
-	// moved to another node.
-	IsHandingOver() bool
 	// StartAction runs an action of this agent in the background, with the same parameters.
 	StartAction(action string) error
 	// IsServerUpgrading reports whether dpkg is installing the server's package.

@@ -88,16 +88,6 @@ func (f *fakeDatabase) SetFlowControl(_ context.Context, isOn bool) error {
 	return nil
 }
 
-// EndIdleSessions ends one transaction, as if its client had committed it.
-func (f *fakeDatabase) EndIdleSessions(context.Context) error {
-	if !f.n.running {
-		return mariadb.ErrNoServer
-	}
-	f.n.onTransactionEnd()
-	f.n.transactions--
-	return nil
-}
-
 // fakeCluster is Pacemaker on the node n.
 type fakeCluster struct {
 	s *simulation
@@ -274,9 +264,6 @@ func (f *fakeCluster) MustReportSuccess(_ context.Context, node, _ string, _ tim
 
 // fakeHost is the operating system of the node n. All files and accounts exist that the test has not set as missing.
 type fakeHost struct{ n *fakeNode }
-
-// IsHandingOver reports whether a kept connection still has an open transaction.
-func (f *fakeHost) IsHandingOver() bool { return f.n.transactions > 0 }
 
 func (f *fakeHost) IsServerUpgrading(context.Context) bool { return f.n.upgrade }
 

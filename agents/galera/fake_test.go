@@ -96,8 +96,6 @@ type fakeNode struct {
 	cachedSocket     string        // the socket in the cached configuration
 	hasArbitrator    bool          // an arbitrator votes for this node
 	arbitratorStarts int
-	transactions     int    // open ones, on connections that the node kept after a move of the floating IP
-	onTransactionEnd func() // called before the end of each of them
 
 	shutdownDuration  time.Duration // after the server has left the cluster
 	shutdownEnds      time.Time     // zero: no shutdown goes on

@@ -17,12 +17,6 @@ type agent struct {
 	cluster   cluster
 	server    server
 	database  database
-	// startInBackground starts the action endHandOverAction. Its process first waits for the end of this
-	// one.
-	startInBackground func() error
-	// handOverTimeout limits what an action does for a hand-over, in addition to its other work. Normally
-	// this takes some milliseconds.
-	handOverTimeout time.Duration
 }
 
 // agentDefinition returns the meta-data of the agent and the table of its actions.
@@ -40,7 +34,6 @@ accepts the parameters of ocf:heartbeat:IPaddr2, and selects the interface and t
 			{Name: "status", Timeout: 20 * time.Second, Interval: 10 * time.Second, Run: a.monitor, IgnoreInvalidParameters: true},
 			{Name: "monitor", Timeout: 90 * time.Second, Interval: time.Second, Run: a.monitorAndRestore, IgnoreInvalidParameters: true},
 			{Name: "validate-all", Timeout: 20 * time.Second, Run: a.validate},
-			{Name: endHandOverAction, Run: a.endHandOver, IgnoreInvalidParameters: true, Hidden: true},
 		}, a.leaseActions()...),
 	}
 }

@@ -68,12 +68,6 @@ func (announceProgram) FindHolder(link string, ip netip.Addr, wait time.Duration
 	return lan.FindHolder(link, ip, wait)
 }
 
-// IsForwarded sends a test packet to server, an IPv4 address and port of another node, and reports whether that
-// node forwards it to this one in the given time.
-func (announceProgram) IsForwarded(link string, server netip.AddrPort, wait time.Duration) (bool, error) {
-	return lan.IsForwarded(link, server, wait)
-}
-
 // ResetClients starts the program in the background. As soon as a node has the address again, the
 // program resets the clients of the ended connections, with packets on the interface link. The
 // program reads the connections from a file without a name, because there can be more than fit

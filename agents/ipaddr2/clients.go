@@ -91,7 +91,7 @@ func isMissingIn(list []connection) func(connection) bool {
 }
 
 // resetClientsOfLostNode resets, in the background, the clients of the node that had the floating IP
-// before. It is called when clients can already use the floating IP here, and at the end of a hand-over.
+// before. It is called when clients can already use the floating IP here.
 //
 // If the old node has not lost its power, this does no harm: the client of an open connection only sends
 // an acknowledgement.

@@ -39,11 +39,11 @@ func TestPublishLasting(t *testing.T) {
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			address := netip.MustParseAddr(floatingIP)
-			c := &handOverCluster{attributes: map[string]map[string]string{
+			c := &testCluster{attributes: map[string]map[string]string{
 				crm.ProtocolAttribute:     {"db1": "4", "db2": "4", "db3": "4"},
 				clientsAttribute(address): maps.Clone(test.published),
 			}}
-			a := &agent{cluster: &handOverNode{c: c, name: "db1"}}
+			a := &agent{cluster: &testNode{c: c, name: "db1"}}
 			if err := a.publishLasting(t.Context(), "db1", address, parseClients(address, test.last), parseClients(address, test.open)); err != nil {
 				t.Fatal(err)
 			}
@@ -73,8 +73,8 @@ func TestPublishClients(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const client = "3306 192.0.2.7:40000"
 		address := netip.MustParseAddr(floatingIP)
-		c := &handOverCluster{attributes: map[string]map[string]string{crm.ProtocolAttribute: {"db1": "4", "db2": "4"}}}
-		a := &agent{cluster: &handOverNode{c: c, name: "db1"}, kernel: oneClient{open: parseClients(address, client)[0]}}
+		c := &testCluster{attributes: map[string]map[string]string{crm.ProtocolAttribute: {"db1": "4", "db2": "4"}}}
+		a := &agent{cluster: &testNode{c: c, name: "db1"}, kernel: oneClient{open: parseClients(address, client)[0]}}
 		for _, test := range []struct {
 			limit time.Duration
 			want  string

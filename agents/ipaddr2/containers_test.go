@@ -5,7 +5,6 @@
 package main
 
 import (
-	"net"
 	"os"
 	"os/exec"
 	"testing"
@@ -64,49 +63,4 @@ func namespace(t *testing.T, name string) netns.NsHandle {
 	}
 	t.Cleanup(func() { handle.Close() })
 	return handle
-}
-
-// TestRedirectedPort: during a hand-over, the new node redirects a port of the floating IP to another one, as for a
-// container with a published port. Clients can use this port. The priority is that of firewalld.
-func TestRedirectedPort(t *testing.T) {
-	t.Parallel()
-	c := newHandOverCluster(t)
-	db1, db2 := c.nodes[0], c.nodes[1]
-	c.inNamespace(t, db2.namespace, func() {
-		nft(t, "table ip docker { chain prerouting { type nat hook prerouting priority dstnat + 10; tcp dport 3307 redirect to 3306; }; }")
-	})
-	old := c.connect(t)
-	c.move(t, db1, db2)
-	c.connectFrom(t, c.clientNS, net.Dialer{}, floatingIP+":3307").checkServed(t)
-	old.checkServed(t)
-}
-
-// TestContainerOnOldNode: a container on the old node loses its connection at once, and connects to the new server.
-func TestContainerOnOldNode(t *testing.T) {
-	t.Parallel()
-	c := newHandOverCluster(t)
-	db1, db2 := c.nodes[0], c.nodes[1]
-	container := c.addContainer(t, db1.namespace)
-	before := c.connectFrom(t, container, net.Dialer{}, floatingIP+":3306")
-	old := c.connect(t)
-	c.move(t, db1, db2)
-	checkReadError(t, "the container", before, "reset")
-	client := c.connectFrom(t, container, net.Dialer{}, floatingIP+":3306")
-	client.checkServed(t)
-	if client.server != db2.name {
-		t.Errorf("a new connection from the old node goes to %s", client.server)
-	}
-	old.checkServed(t)
-}
-
-// TestContainerOnNewNode: a container on the new node loses its connection to the old node at once.
-func TestContainerOnNewNode(t *testing.T) {
-	t.Parallel()
-	c := newHandOverCluster(t)
-	db1, db2 := c.nodes[0], c.nodes[1]
-	client := c.connectFrom(t, c.addContainer(t, db2.namespace), net.Dialer{}, floatingIP+":3306")
-	old := c.connect(t)
-	c.move(t, db1, db2)
-	client.checkReset(t)
-	old.checkServed(t)
 }

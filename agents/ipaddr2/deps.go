@@ -54,19 +54,6 @@ type kernel interface {
 	RefuseConnections(ctx context.Context, ip netip.Addr, lifetime time.Duration) error
 	// AdmitConnections undoes RefuseConnections. It returns no error if there is nothing to undo.
 	AdmitConnections(ctx context.Context, ip netip.Addr) error
-	// KeepForTCP keeps the address for open TCP connections after the node has lost it, but only for
-	// packets that arrive on the interface link. The node does not answer ARP requests for the address. The
-	// kernel deletes the address after lifetime.
-	KeepForTCP(ctx context.Context, ip netip.Addr, link string, lifetime time.Duration) error
-	// IsKept reports whether ForgetKept has something to undo.
-	IsKept(ip netip.Addr) bool
-	// ForgetKept undoes KeepForTCP, also if that was interrupted.
-	ForgetKept(ctx context.Context, ip netip.Addr) error
-	// SetForwarding makes this node forward packets of connections that it does not have to the old nodes, but
-	// only packets that arrive on the interface link. Without an old node, it ends the forwarding.
-	SetForwarding(ctx context.Context, ip netip.Addr, link string, old []netip.Addr) error
-	// IsForwarding reports whether this node forwards packets to old nodes.
-	IsForwarding(ip netip.Addr) bool
 	// Neighbours returns the hardware addresses of the peers that are in the neighbour table.
 	Neighbours(ctx context.Context, link string, peers []netip.Addr) ([]net.HardwareAddr, error)
 }
@@ -91,9 +78,6 @@ type cluster interface {
 	// CheckPlannedMove returns nil if Pacemaker stops resource on node only to move it to another
 	// node, and both nodes have a healthy server.
 	CheckPlannedMove(ctx context.Context, node, resource string) error
-	// IsUnfit reports whether clients of the server on node need another node, for example because the
-	// server does not answer. After an error, the result is false.
-	IsUnfit(ctx context.Context, node string) bool
 	// Private returns the values of a private node attribute by node.
 	Private(ctx context.Context, name string) (map[string]string, error)
 	// SetPrivate changes a private node attribute. The value "" deletes it.
@@ -110,9 +94,6 @@ type announcer interface {
 	// FindHolder returns the hardware address of another machine that has ip, or "" if none
 	// replies in the given time.
 	FindHolder(link string, ip netip.Addr, wait time.Duration) (string, error)
-	// IsForwarded sends a test packet to an IPv4 address and port of another node, and reports whether that
-	// node forwards it to this one in the given time, like packets of clients.
-	IsForwarded(link string, server netip.AddrPort, wait time.Duration) (bool, error)
 	// ResetClients resets the clients of ended connections in the background, as soon as a node has
 	// the address again.
 	ResetClients(link string, ended []connection) error

@@ -140,3 +140,15 @@ func (a *agent) killSessions(ctx context.Context, ended []connection) error {
 		maps.Copy(refused, more)
 	}
 }
+
+// nftTimeout limits the removal of the rules of a drain, which normally takes some milliseconds.
+const nftTimeout = 3 * time.Second
+
+// removeDrainRules removes what this node has added for a drain. Each start and stop calls it, because a stop can be killed.
+func (a *agent) removeDrainRules(ctx context.Context, req *ocf.Request, ip netip.Addr) {
+	ctx, cancel := context.WithTimeout(ctx, nftTimeout)
+	defer cancel()
+	if err := a.kernel.AdmitConnections(ctx, ip); err != nil {
+		req.Log.Warn("could not remove the rules of a drain from nftables; they lose their effect by themselves", "error", err)
+	}
+}

@@ -1,12 +1,15 @@
 package main
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"net/netip"
+	"os/exec"
 	"strings"
 	"time"
 
+	"github.com/vishvananda/netlink/nl"
 	"golang.org/x/sys/unix"
 )
 
@@ -43,8 +46,28 @@ table inet %[1]s {
 
 // AdmitConnections undoes RefuseConnections. If there are no rules, it does not need nftables.
 func (netlinkKernel) AdmitConnections(ctx context.Context, ip netip.Addr) error {
-	if !hasTableInFamily(unix.NFPROTO_INET, drainTable(ip)) {
+	if !hasTable(drainTable(ip)) {
 		return nil
 	}
 	return runNft(ctx, "delete table inet "+drainTable(ip)+"\n")
+}
+
+// runNft runs commands of nftables as one transaction.
+func runNft(ctx context.Context, commands string) error {
+	cmd := exec.CommandContext(ctx, "nft", "--file", "-")
+	cmd.Stdin = strings.NewReader(commands)
+	out, err := cmd.CombinedOutput()
+	if err != nil {
+		return fmt.Errorf("change the rules of nftables: %w: %s", err, bytes.Join(bytes.Fields(out), []byte(" ")))
+	}
+	return nil
+}
+
+// hasTable reports whether nftables has a table of the family inet.
+func hasTable(name string) bool {
+	request := nl.NewNetlinkRequest(unix.NFNL_SUBSYS_NFTABLES<<8|unix.NFT_MSG_GETTABLE, 0)
+	request.AddData(&nl.Nfgenmsg{NfgenFamily: unix.NFPROTO_INET, Version: nl.NFNETLINK_V0})
+	request.AddData(nl.NewRtAttr(unix.NFTA_TABLE_NAME, nl.ZeroTerminated(name)))
+	_, err := request.Execute(unix.NETLINK_NETFILTER, 0)
+	return err == nil
 }

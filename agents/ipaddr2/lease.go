@@ -60,7 +60,7 @@ func (a *agent) takeLease(ctx context.Context, req *ocf.Request, s settings) err
 	}
 	a.sendAnnouncements(ctx, req, place, s.announce, announcement{kind: afterStart, count: s.announce.count})
 	a.resetClientsOfLostNode(ctx, req, s, place.Link.Name)
-	a.cleanUp(ctx, req, s.wanted.IP)
+	a.removeDrainRules(ctx, req, s.wanted.IP)
 	return nil
 }
 
@@ -114,7 +114,7 @@ func (a *agent) dropAddress(ctx context.Context, req *ocf.Request, s settings, s
 	if len(steps) > 0 {
 		link = steps[0].Address.Link
 	}
-	ended := a.endConnections(ctx, req, s, link, nil)
+	ended := a.endConnections(req, s, link, nil)
 	if err := a.killSessions(ctx, ended); err != nil && !errors.Is(err, syscall.ECONNREFUSED) {
 		req.Log.Warn("could not kill all sessions of the floating IP; their running statements can still commit", "error", err)
 	}

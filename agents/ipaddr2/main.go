@@ -3,7 +3,6 @@ package main
 
 import (
 	"os"
-	"time"
 
 	"holdfast/agents/internal/degraded"
 	"holdfast/agents/internal/localdb"
@@ -20,8 +19,7 @@ var (
 	announce = "/usr/lib/holdfast/announce" //nolint:gochecknoglobals // likewise
 )
 
-// main runs one OCF action, or what an action has started in the background: the end of a hand-over, or
-// the watcher of a degraded result.
+// main runs one OCF action, or what an action has started in the background: the watcher of a degraded result.
 func main() {
 	if degraded.IsWatcher(os.Args) {
 		degraded.Watch(os.Args, crm.New())
@@ -35,15 +33,9 @@ func main() {
 		cluster:   crm.New(),
 		server:    serverFiles{status: wsrep.DefaultStatusFile, pid: "/run/mysqld/mysqld.pid"},
 		database:  database{socket: localdb.DefaultSocket},
-
-		startInBackground: startEndHandOver,
-		handOverTimeout:   3 * time.Second,
 	}
 	definition := agentDefinition(a)
 	longpoll.Extend(definition, stateDirectory, longpoll.Resource{Healthy: ocf.Success, Watch: a.watch, Check: a.monitorAndRestore})
 	degraded.Extend(definition, stateDirectory)
-	if len(os.Args) == 2 && os.Args[1] == endHandOverAction {
-		os.Exit(int(runInBackground(definition)))
-	}
 	os.Exit(int(ocf.Main(definition)))
 }

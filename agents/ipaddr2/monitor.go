@@ -89,7 +89,6 @@ func (a *agent) monitor(ctx context.Context, req *ocf.Request) (ocf.Code, error)
 	}
 	if req.Action == "monitor" {
 		a.announceOnMonitor(ctx, req, place, s.announce)
-		a.updateForwarding(ctx, req, s, place.Link.Name)
 		err := s.checkIgnoredParameters(req, place.Link.Name)
 		if err != nil && !a.cluster.MustReportSuccess(ctx, req.Meta.OnNode(), req.Instance, req.Meta.Interval()) {
 			return 0, ocf.Errorf(ocf.Degraded, "%w", err)

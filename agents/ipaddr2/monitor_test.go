@@ -151,7 +151,7 @@ func TestRestartOfNetwork(t *testing.T) {
 // probe or a monitor with role=Stopped, because another node may have the address.
 func TestEveryMonitorRestores(t *testing.T) {
 	t.Parallel()
-	db1 := newHandOverCluster(t).nodes[0]
+	db1 := newTestCluster(t).nodes[0]
 	ip(t, "addr del "+floatingIP+"/24 dev eth0")
 	db1.run(t, ocf.NotRunning, "probe")
 	db1.run(t, ocf.NotRunning, "monitor", "CRM_meta_role=Stopped")

@@ -28,7 +28,7 @@ import (
 
 // drainCluster is a cluster whose node db1 has a real server on the port 3307, and the floating IP.
 type drainCluster struct {
-	*handOverCluster
+	*testCluster
 	address string   // of the server, with the floating IP
 	params  []string // of the resource
 }
@@ -36,8 +36,8 @@ type drainCluster struct {
 func newDrainCluster(t *testing.T, floating string) drainCluster {
 	t.Helper()
 	c := drainCluster{
-		handOverCluster: newHandOverCluster(t), address: net.JoinHostPort(floating, "3307"),
-		params: []string{"ip=" + floating, "nodad=true", "hand_over=0", "drain_timeout=100000"},
+		testCluster: newTestCluster(t), address: net.JoinHostPort(floating, "3307"),
+		params: []string{"ip=" + floating, "nodad=true", "drain_timeout=100000"},
 	}
 	c.onClient(t, func() { ip(t, "-6 addr add 2001:db8:1234::9/64 dev switch nodad") })
 	c.nodes[0].database.socket = localdbtest.Start(t, "--port=3307", "--skip-name-resolve", "--max-connections=2500")
@@ -268,12 +268,12 @@ func TestFrozenServer(t *testing.T) {
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			t.Parallel()
-			c := newHandOverCluster(t)
+			c := newTestCluster(t)
 			client, server := c.connect(t), frozenServer(t)
 			c.notPrimary, c.notPlanned = test.notPrimary, test.notPlanned
 			db1 := c.nodes[0]
 			db1.database.socket = server.Addr().String()
-			params := append([]string{"hand_over=0", "drain_timeout=500"}, test.params...)
+			params := append([]string{"drain_timeout=500"}, test.params...)
 			db1.run(t, ocf.Success, "stop", params...)
 			if got := wasDialled(t, server); got != test.dialsAtStop {
 				t.Errorf("stop connects to the server: %t", got)
@@ -291,9 +291,9 @@ func TestFrozenServer(t *testing.T) {
 // logs no warning.
 func TestCatchUpComesFirst(t *testing.T) {
 	t.Parallel()
-	c := newHandOverCluster(t)
+	c := newTestCluster(t)
 	db1 := c.nodes[0]
-	db1.run(t, ocf.Success, "stop", "hand_over=0")
+	db1.run(t, ocf.Success, "stop")
 	server := frozenServer(t)
 	db1.database.socket = server.Addr().String()
 	addresses := make(chan string, 1)
@@ -313,7 +313,7 @@ func TestCatchUpComesFirst(t *testing.T) {
 	if during := <-addresses; !strings.Contains(during, "192.168.144.1/") || strings.Contains(during, floatingIP+"/") {
 		t.Errorf("while start waits for the server, the node has the addresses %q", during)
 	}
-	db1.run(t, ocf.Success, "stop", "hand_over=0")
+	db1.run(t, ocf.Success, "stop")
 	if out := db1.run(t, ocf.Success, "start"); strings.Contains(out, "old data") {
 		t.Errorf("without a server, start has logged: %s", out)
 	}
@@ -322,7 +322,7 @@ func TestCatchUpComesFirst(t *testing.T) {
 // TestRulesOfKilledDrain: the rules of a drain lose their effect by themselves, and start removes them.
 func TestRulesOfKilledDrain(t *testing.T) {
 	t.Parallel()
-	c := drainCluster{handOverCluster: newHandOverCluster(t)}
+	c := drainCluster{testCluster: newTestCluster(t)}
 	refuse := func(lifetime time.Duration) {
 		if err := (netlinkKernel{}).RefuseConnections(t.Context(), netip.MustParseAddr(floatingIP), lifetime); err != nil {
 			t.Fatal(err)

@@ -204,15 +204,6 @@ end_connections, a client notices only at its next request that the floating IP 
 answer waits for ever, and the server on the old node keeps the session until a timeout.`,
 		},
 		{
-			Name: "hand_over", Type: ocf.Integer, Default: "30", Min: ocf.AtLeast(0),
-			Short: "Seconds that open connections continue after a planned move",
-			Long: `With end_connections, connections that are open at a planned move continue on the old node for up to this
-time, in seconds. The new node forwards the packets of these connections to the old node. New connections use the new
-node. Meanwhile two servers accept writes, and their row locks do not exclude each other: two transactions that lock the
-same row can both commit. With 0, all connections end with the stop (see drain_timeout). This parameter works only for
-IPv4, and for servers that ocf:holdfast:galera manages.`,
-		},
-		{
 			Name: "drain_timeout", Type: ocf.Integer, Default: "0", Min: ocf.AtLeast(0),
 			Short: "Milliseconds for open transactions before a planned move",
 			Long: `With end_connections and hand_over=0, stop waits up to this time, in milliseconds, until the open transactions

@@ -65,10 +65,6 @@ func TestReleasedAttributes(t *testing.T) {
 		t.Fatal(err)
 	}
 	ip := netip.MustParseAddr("192.168.205.70")
-	own, end, err := parseOldNode(attributes[handOverAttribute(ip)])
-	if err != nil || own.String() != "192.168.205.71" || end.Unix() != 1798955564 {
-		t.Errorf("hand-over from %v until %v, %v", own, end, err)
-	}
 	server := netip.AddrPortFrom(ip, 3306)
 	want := []connection{
 		{server: server, client: netip.MustParseAddrPort("192.168.205.1:40000")},

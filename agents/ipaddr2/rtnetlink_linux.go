@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
-	"slices"
 
 	"github.com/vishvananda/netlink"
 	"github.com/vishvananda/netlink/nl"
@@ -82,9 +81,7 @@ func listLinks() ([]plan.Link, error) {
 	var links []plan.Link
 	for _, m := range messages {
 		if link, err := netlink.LinkDeserialize(nil, m); err == nil { // the library may not know a new kind
-			l := convertLink(link.Attrs())
-			l.Virtual = l.Loopback || !slices.Contains([]string{"device", "vlan", "bond", "team", "ipoib"}, link.Type())
-			links = append(links, l)
+			links = append(links, convertLink(link.Attrs()))
 		}
 	}
 	return links, err

@@ -23,18 +23,15 @@ type settings struct {
 	label          string // without the name of the interface; "" for none
 	options        addressOptions
 	announce       announceSettings
-	probeForHolder bool   // start checks whether another machine has the IPv4 address
-	checkLink      bool   // monitor fails if the interface is down or has no carrier
-	namespace      string // "" for the namespace of the agent
-	lvsRealServer  bool   // without the floating IP, the node has this address on a loopback interface; only for IPv4
-	addressLabel   bool   // start adds an IPv6 address label (ip-addrlabel(8))
-	labelValue     uint32 // of the address label
-	endConnections bool   // stop resets the TCP connections of the address
-	// handOver is the longest time for open connections on the old node after a planned move; 0 if
-	// connections end.
-	handOver time.Duration
-	drain    time.Duration // the longest wait of stop for open transactions; 0 for none
-	catchUp  time.Duration // the longest wait of start for the server; 0 for none
+	probeForHolder bool          // start checks whether another machine has the IPv4 address
+	checkLink      bool          // monitor fails if the interface is down or has no carrier
+	namespace      string        // "" for the namespace of the agent
+	lvsRealServer  bool          // without the floating IP, the node has this address on a loopback interface; only for IPv4
+	addressLabel   bool          // start adds an IPv6 address label (ip-addrlabel(8))
+	labelValue     uint32        // of the address label
+	endConnections bool          // stop resets the TCP connections of the address
+	drain          time.Duration // the longest wait of stop for open transactions; 0 for none
+	catchUp        time.Duration // the longest wait of start for the server; 0 for none
 }
 
 // announceSettings configure the announcements.
@@ -77,12 +74,8 @@ func parseSettings(v ocf.Values, meta ocf.Meta) (settings, error) {
 		endConnections: v.Bool("end_connections"),
 		catchUp:        v.Milliseconds("catch_up_timeout"),
 	}
-	// In a network namespace, the agent has no connection to Pacemaker. The real server of a load balancer
-	// has the address on lo.
-	if s.endConnections && ip.Is4() && s.namespace == "" && !s.lvsRealServer {
-		s.handOver = time.Duration(v.Int("hand_over")) * time.Second
-	}
-	if s.endConnections && s.namespace == "" && s.handOver == 0 {
+	// In a network namespace, the agent has no connection to Pacemaker.
+	if s.endConnections && s.namespace == "" {
 		s.drain = v.Milliseconds("drain_timeout")
 	}
 	if oldLabel != "" { // as in the heartbeat agent, it overrides iflabel

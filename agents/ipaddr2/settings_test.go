@@ -2,7 +2,6 @@ package main
 
 import (
 	"testing"
-	"time"
 
 	"holdfast/ocf"
 )
@@ -32,54 +31,4 @@ func FuzzParameters(f *testing.F) {
 			t.Errorf("%s=%q: %d announcements every %v", p.Name, value, s.announce.count, s.announce.interval)
 		}
 	})
-}
-
-// TestHandOverNeedsEndConnections: without end_connections, the agent never ends a connection. So open connections do not
-// continue on the old node for a limited time either.
-func TestHandOverNeedsEndConnections(t *testing.T) {
-	for _, test := range []struct {
-		ip, endConnections, handOver string
-		want                         time.Duration
-	}{
-		{"192.168.205.70", "", "", 0},
-		{"192.168.205.70", "", "60", 0},
-		{"192.168.205.70", "true", "", 30 * time.Second},
-		{"192.168.205.70", "true", "60", time.Minute},
-		{"192.168.205.70", "true", "0", 0},
-		{"fd00::70", "true", "60", 0},
-	} {
-		env := map[string]string{"OCF_RESKEY_ip": test.ip, "OCF_RESKEY_end_connections": test.endConnections, "OCF_RESKEY_hand_over": test.handOver}
-		getenv := func(name string) string { return env[name] }
-		values, _ := ocf.ParseValues(parameters(), getenv)
-		s, err := parseSettings(values, ocf.NewMeta(getenv))
-		if err != nil || s.handOver != test.want {
-			t.Errorf("%v: %v, %v; want %v", env, s.handOver, err, test.want)
-		}
-	}
-}
-
-// TestDrainOnlyWithoutHandOver: hand_over keeps its meaning wherever it has an effect.
-func TestDrainOnlyWithoutHandOver(t *testing.T) {
-	for _, test := range []struct {
-		ip, endConnections, handOver, drain string
-		want                                time.Duration
-	}{
-		{"192.168.205.70", "true", "0", "", 0},
-		{"192.168.205.70", "true", "0", "500", 500 * time.Millisecond},
-		{"192.168.205.70", "true", "0", "-1", 0},
-		{"192.168.205.70", "true", "", "500", 0},
-		{"192.168.205.70", "", "0", "500", 0},
-		{"fd00::70", "true", "", "500", 500 * time.Millisecond},
-	} {
-		env := map[string]string{
-			"OCF_RESKEY_ip": test.ip, "OCF_RESKEY_end_connections": test.endConnections,
-			"OCF_RESKEY_hand_over": test.handOver, "OCF_RESKEY_drain_timeout": test.drain,
-		}
-		getenv := func(name string) string { return env[name] }
-		values, _ := ocf.ParseValues(parameters(), getenv)
-		s, err := parseSettings(values, ocf.NewMeta(getenv))
-		if err != nil || s.drain != test.want {
-			t.Errorf("%v: %v, %v; want %v", env, s.drain, err, test.want)
-		}
-	}
 }

@@ -38,7 +38,7 @@ func (a *agent) start(ctx context.Context, req *ocf.Request) (ocf.Code, error) {
 
 // addAddress does the work of start, and makes a leased address permanent. The caller has the lock of the instance.
 func (a *agent) addAddress(ctx context.Context, req *ocf.Request, s settings) error {
-	defer a.cleanUp(ctx, req, s.wanted.IP) // open connections that this node has kept go on
+	defer a.removeDrainRules(ctx, req, s.wanted.IP)
 	place, network, err := a.findPlace(ctx, s)
 	if err != nil {
 		return err
@@ -74,7 +74,6 @@ func (a *agent) addAddress(ctx context.Context, req *ocf.Request, s settings) er
 	if !plan.IsLeased(s.wanted.IP, network) { // otherwise the clients are already here
 		a.catchUp(ctx, req, s)
 	}
-	a.startForwarding(ctx, req, s, place.Link.Name)
 	if err := a.applySteps(steps, s.options); err != nil {
 		return err
 	}

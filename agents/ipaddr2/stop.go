@@ -42,25 +42,19 @@ func (a *agent) stop(ctx context.Context, req *ocf.Request) (ocf.Code, error) {
 			return 0, err
 		}
 	}
-	ended = a.endConnections(ctx, req, s, link, ended)
+	ended = a.endConnections(req, s, link, ended)
 	if isDrained {
 		if err := a.killSessions(ctx, ended); err != nil {
 			req.Log.Warn("could not kill all sessions of the floating IP; their running statements can still commit", "error", err)
 		}
 	}
-	// With the address, but without these rules, the node would reset connections of other nodes.
-	if err := a.kernel.SetForwarding(ctx, s.wanted.IP, link, nil); err != nil {
-		req.Log.Warn("could not remove the rules of an earlier hand-over from nftables", "error", err)
-	}
-	a.cleanUp(ctx, req, s.wanted.IP)
+	a.removeDrainRules(ctx, req, s.wanted.IP)
 	// A release does not wait for the lock during a long drain.
 	return ocf.Success, errors.Join(a.state.SetStarted(req.Instance, false), a.restoreLoopbackCopies(req.Instance))
 }
 
-// removeAddress removes the address with the steps of plan.StopSteps. In a planned move with hand_over, open
-// connections can continue.
+// removeAddress removes the address with the steps of plan.StopSteps.
 func (a *agent) removeAddress(ctx context.Context, req *ocf.Request, s settings, steps []plan.Step) error {
-	a.beginHandOver(ctx, req, s, steps[0].Address.Link)
 	if err := a.applySteps(steps, s.options); err != nil {
 		return err
 	}
@@ -80,8 +74,7 @@ func (a *agent) removeAddress(ctx context.Context, req *ocf.Request, s settings,
 	return nil
 }
 
-// endConnections ends the TCP connections of the address if the parameter end_connections is true. During a
-// hand-over, it ends only those of programs and containers on this node, whose packets now go to the new node.
+// endConnections ends the TCP connections of the address if the parameter end_connections is true.
 // It only logs errors, because stop has to continue.
 //
 // The address must be removed before, so that clients cannot open new connections. The clients are
@@ -91,15 +84,11 @@ func (a *agent) removeAddress(ctx context.Context, req *ocf.Request, s settings,
 // link is the interface that had the address, or "" if another program had removed the address before. Then
 // the next node with the address resets the clients (resetClientsOfLostNode). drained are the connections that
 // drain has ended. The result has these and the others.
-func (a *agent) endConnections(ctx context.Context, req *ocf.Request, s settings, link string, drained []connection) []connection {
+func (a *agent) endConnections(req *ocf.Request, s settings, link string, drained []connection) []connection {
 	if !s.endConnections {
 		return nil
 	}
-	network, err := a.kernel.Addresses(ctx, s.wanted.IP)
-	isHandingOver := err == nil && plan.IsHandingOver(s.wanted.IP, network)
-	ended, err := a.kernel.EndConnections(s.wanted.IP, func(c connection) bool {
-		return !isHandingOver || plan.IsLocalClient(c.client.Addr(), s.wanted.IP, network)
-	})
+	ended, err := a.kernel.EndConnections(s.wanted.IP, func(connection) bool { return true })
 	if err != nil {
 		req.Log.Warn("could not end all TCP connections of the floating IP", "error", err)
 	}
@@ -107,8 +96,8 @@ func (a *agent) endConnections(ctx context.Context, req *ocf.Request, s settings
 		return nil
 	}
 	req.Log.Info("TCP connections ended", "address", s.wanted.IP, "count", len(ended))
-	if isHandingOver || link == "" {
-		return ended // during a hand-over, the kernel reports the end to the clients on this node
+	if link == "" {
+		return ended
 	}
 	if err := a.announcer.ResetClients(link, ended); err != nil {
 		req.Log.Warn("could not reset the clients of the floating IP; clients that wait for an answer hang until their own timeout", "error", err)

@@ -30,7 +30,7 @@ func (a *agent) watch(ctx context.Context, req *ocf.Request) (longpoll.Events, e
 	if s.sharesClients() {
 		go a.publishClients(ctx, req.Meta.OnNode(), s.wanted.IP)
 	}
-	hasWork := a.state.HasSecondBurst(req.Instance) || s.handOver > 0 && a.kernel.IsForwarding(s.wanted.IP)
+	hasWork := a.state.HasSecondBurst(req.Instance)
 	return regularChecks{changes, func() bool {
 		_, isReleased := a.state.ReleaseAge(req.Instance)
 		return hasWork || isReleased
@@ -38,7 +38,7 @@ func (a *agent) watch(ctx context.Context, req *ocf.Request) (longpoll.Events, e
 }
 
 // regularChecks also ends a wait after a second while isNeeded returns true: the monitor has to send the second burst
-// of announcements, to call updateForwarding, or to check the age of a release.
+// of announcements, or to check the age of a release.
 type regularChecks struct {
 	networkWatcher
 	isNeeded func() bool

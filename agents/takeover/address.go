@@ -37,7 +37,7 @@ func observeAddress(r resource) (decide.Address, *net.Interface, error) {
 		switch {
 		case err != nil:
 			return 0, nil, err
-		case link.Flags&net.FlagLoopback != 0: // of a hand-over
+		case link.Flags&net.FlagLoopback != 0: // of the real server of a load balancer
 		case a.Flags&unix.IFA_F_PERMANENT != 0:
 			return decide.Started, link, nil
 		default:

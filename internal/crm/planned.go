@@ -107,21 +107,6 @@ func isSet(state *etree.Element, name string) bool {
 	return !slices.Contains([]string{"", "0", "false", "offline"}, state.SelectAttrValue(name, ""))
 }
 
-// IsUnfit reports whether ocf:holdfast:galera publishes that clients of the server on node need another node, for
-// example because the server does not answer. After an error, the result is false.
-func (c *Cluster) IsUnfit(ctx context.Context, node string) bool {
-	ctx, cancel := context.WithTimeout(ctx, cibTimeout)
-	defer cancel()
-	root, err := readCIB(ctx)
-	return err == nil && isUnfit(root, node)
-}
-
-// isUnfit reports whether a <cib> element shows that clients of the server on node need another node.
-func isUnfit(root *etree.Element, node string) bool {
-	server := findServer(root)
-	return server != nil && transientAttributes(root)[node][server.SelectAttrValue("id", "")+"-unfit"] != ""
-}
-
 // isLeaving reports whether a node is in standby, or Pacemaker is stopping there.
 func isLeaving(root, state *etree.Element, name string) bool {
 	standby := "off"

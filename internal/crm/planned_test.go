@@ -81,18 +81,6 @@ func TestCheckPlannedMove(t *testing.T) {
 	}
 }
 
-// TestIsUnfit: only the server of db1 has a problem.
-func TestIsUnfit(t *testing.T) {
-	root := parse(t, healthyCIB(t))
-	root.FindElement("./status/node_state[@uname='db1']/transient_attributes/instance_attributes").AddChild(
-		parse(t, `<nvpair id="u" name="galera-unfit" value="true"/>`))
-	for node, want := range map[string]bool{"db1": true, "db2": false, "unknown": false} {
-		if got := isUnfit(root, node); got != want {
-			t.Errorf("%s: %v, want %v", node, got, want)
-		}
-	}
-}
-
 // TestIsWanted: an operator stops the floating IP on db1, or the whole node. Pacemaker has not stopped the floating IP yet.
 func TestIsWanted(t *testing.T) {
 	for name, change := range map[string]struct{ path, added string }{

@@ -13,7 +13,6 @@ var errOSUser = errors.New("the agent cannot switch to the server's OS user to l
 const (
 	errTooManyConnections     = 1040 // ER_CON_COUNT_ERROR
 	errAccessDenied           = 1045 // ER_ACCESS_DENIED_ERROR
-	errNoSuchThread           = 1094 // ER_NO_SUCH_THREAD
 	errTableDenied            = 1142 // ER_TABLEACCESS_DENIED_ERROR
 	errInitConnect            = 1184 // ER_NEW_ABORTING_CONNECTION: init_connect failed
 	errUserConnections        = 1203 // ER_TOO_MANY_USER_CONNECTIONS

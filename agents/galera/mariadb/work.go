@@ -125,10 +125,13 @@ func isDDL(statement string) bool {
 // operator's value, and no queue reaches the sum.
 const releasedLimit = 1_000_000_000
 
+// optionTimeout limits a change of the provider options.
+const optionTimeout = 2 * time.Second
+
 // SetFlowControl sets whether the server pauses the cluster when its queue is full. It does not use wsrep_desync,
 // which belongs to operators and backups, and whose change waits for the whole queue.
 func (c *Client) SetFlowControl(ctx context.Context, isOn bool) error {
-	ctx, cancel := context.WithTimeout(ctx, sessionTimeout)
+	ctx, cancel := context.WithTimeout(ctx, optionTimeout)
 	defer cancel()
 	err := c.administer(ctx, func(ctx context.Context, conn connection) error {
 		values := map[string]string{}

@@ -10,7 +10,6 @@ type Link struct {
 	Up           bool // set up by the administrator
 	Carrier      bool // the operational state is neither DOWN nor LOWERLAYERDOWN
 	Loopback     bool
-	Virtual      bool // for programs, containers and virtual machines on this node; also the loopback link
 	NoARP        bool
 	HardwareAddr []byte
 }

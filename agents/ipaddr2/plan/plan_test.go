@@ -186,21 +186,3 @@ func FuzzFindPlace(f *testing.F) {
 		}
 	})
 }
-
-// TestIsLocalClient: containers use the network 192.168.144.128/25, which is a part of that of eth0.
-func TestIsLocalClient(t *testing.T) {
-	n := testNetwork()
-	floatingIP := netip.MustParseAddr("192.168.144.2")
-	n.Links = append(n.Links, Link{Name: "docker0", Virtual: true})
-	n.Addresses = append(n.Addresses,
-		Address{Prefix: netip.MustParsePrefix("192.168.144.129/25"), Link: "docker0"},
-		Address{Prefix: netip.MustParsePrefix("192.168.145.1/24"), Link: "eth1"},
-		Address{Prefix: netip.PrefixFrom(floatingIP, 32), Link: "lo", Temporary: true})
-	for client, want := range map[string]bool{
-		"127.0.0.1": true, "192.168.144.1": true, "192.168.144.130": true, "192.168.144.9": false, "192.168.145.9": false, "198.51.100.7": false,
-	} {
-		if got := IsLocalClient(netip.MustParseAddr(client), floatingIP, n); got != want {
-			t.Errorf("IsLocalClient(%s) = %t", client, got)
-		}
-	}
-}

@@ -29,11 +29,11 @@ func AddOffset(ip netip.Addr, n int) (netip.Addr, bool) {
 
 // LoopbackCopies returns the entries for ip on loopback links with the longest prefix (/32 or
 // /128). The real server of a Linux Virtual Server has one, and must not have it while the node has
-// the floating IP. The entry of a hand-over (IsHandingOver) does not count.
+// the floating IP.
 func LoopbackCopies(ip netip.Addr, n Network) []Address {
 	var found []Address
 	for _, a := range n.AddressesOf(ip) {
-		if l, ok := n.Link(a.Link); ok && l.Loopback && a.Prefix.IsSingleIP() && !a.Temporary {
+		if l, ok := n.Link(a.Link); ok && l.Loopback && a.Prefix.IsSingleIP() {
 			found = append(found, a)
 		}
 	}

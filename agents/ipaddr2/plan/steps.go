@@ -33,13 +33,9 @@ func IsServed(place Place, n Network) bool {
 	return false
 }
 
-// IsLeased reports whether the node has ip only for a limited time, and not on a loopback link as in a hand-over.
-// Pacemaker has not started such an address.
+// IsLeased reports whether the node has ip only for a limited time. Pacemaker has not started such an address.
 func IsLeased(ip netip.Addr, n Network) bool {
-	return slices.ContainsFunc(n.AddressesOf(ip), func(a Address) bool {
-		l, _ := n.Link(a.Link)
-		return a.Temporary && !l.Loopback
-	})
+	return slices.ContainsFunc(n.AddressesOf(ip), func(a Address) bool { return a.Temporary })
 }
 
 // Address returns the entry that the link of the place gets.

@@ -21,13 +21,13 @@ type testClient struct {
 }
 
 // connect connects the client to the floating IP.
-func (c *handOverCluster) connect(t *testing.T) *testClient {
+func (c *testCluster) connect(t *testing.T) *testClient {
 	t.Helper()
 	return c.connectFrom(t, c.clientNS, net.Dialer{}, floatingIP+":3306")
 }
 
 // connectFrom connects a client in a network namespace to an address and port.
-func (c *handOverCluster) connectFrom(t *testing.T, namespace netns.NsHandle, dialer net.Dialer, address string) *testClient {
+func (c *testCluster) connectFrom(t *testing.T, namespace netns.NsHandle, dialer net.Dialer, address string) *testClient {
 	t.Helper()
 	client := &testClient{}
 	dialer.Timeout, dialer.KeepAlive = time.Minute, -1 // with keepalives, the client itself notices a lost node
@@ -64,14 +64,6 @@ func (client *testClient) checkServed(t *testing.T) {
 	if err := errors.Join(err, <-sent); err != nil || !bytes.Equal(back, data) {
 		t.Errorf("the connection to %s is broken: %v", client.server, err)
 	}
-}
-
-// checkKept checks that the client still has its connection, closes it, and calls checkClean.
-func (c *handOverCluster) checkKept(t *testing.T, client *testClient, holder *handOverNode) {
-	t.Helper()
-	client.checkServed(t)
-	client.Close()
-	c.checkClean(t, holder)
 }
 
 // checkReset sends data, and waits until the connection is reset.

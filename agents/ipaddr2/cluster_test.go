@@ -1,0 +1,219 @@
+package main
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"io"
+	"maps"
+	"net"
+	"os/exec"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/vishvananda/netns"
+
+	"holdfast/internal/crm"
+	"holdfast/ocf"
+)
+
+// testCluster has three nodes, each with a server, and a client. Of Pacemaker, it has only the node
+// attributes.
+type testCluster struct {
+	testNetwork
+	nodes []*testNode
+
+	mu         sync.Mutex                   // protects the fields below
+	attributes map[string]map[string]string // private attributes, by name and node
+	notPrimary error                        // the result of CheckPrimary on all nodes
+	notPlanned error                        // the result of CheckPlannedMove on all nodes
+}
+
+// testNode is a node, and the agent's connection to its server and to Pacemaker.
+type testNode struct {
+	c          *testCluster
+	name       string
+	namespace  netns.NsHandle
+	kernel     kernel
+	database   database
+	background sync.WaitGroup
+}
+
+// CheckPrimary returns notPrimary, by default none.
+func (n *testNode) CheckPrimary() error {
+	n.c.mu.Lock()
+	defer n.c.mu.Unlock()
+	return n.c.notPrimary
+}
+
+// IsWanted always returns true.
+func (n *testNode) IsWanted(context.Context, string, string) (bool, error) { return true, nil }
+
+// MustReportSuccess always returns false.
+func (n *testNode) MustReportSuccess(context.Context, string, string, time.Duration) bool {
+	return false
+}
+
+// CheckPlannedMove returns notPlanned, so by default each stop is a planned move.
+func (n *testNode) CheckPlannedMove(context.Context, string, string) error {
+	n.c.mu.Lock()
+	defer n.c.mu.Unlock()
+	return n.c.notPlanned
+}
+
+// Private returns the values of a private attribute by node.
+func (n *testNode) Private(_ context.Context, name string) (map[string]string, error) {
+	n.c.mu.Lock()
+	defer n.c.mu.Unlock()
+	return maps.Clone(n.c.attributes[name]), nil
+}
+
+// SetPrivate changes a private attribute.
+func (n *testNode) SetPrivate(_ context.Context, ch crm.Change) error {
+	n.c.setAttribute(ch)
+	return nil
+}
+
+// setAttribute sets a private attribute, or deletes it for the value "".
+func (c *testCluster) setAttribute(ch crm.Change) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.attributes[ch.Name] == nil {
+		c.attributes[ch.Name] = map[string]string{}
+	}
+	delete(c.attributes[ch.Name], ch.Node)
+	if ch.Value != "" {
+		c.attributes[ch.Name][ch.Node] = ch.Value
+	}
+}
+
+// deleteAttributes deletes all attributes of a node, as Pacemaker does when the node is lost.
+func (c *testCluster) deleteAttributes(node string) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, values := range c.attributes {
+		delete(values, node)
+	}
+}
+
+const floatingIP = "192.168.144.2"
+
+// newTestCluster starts a server on each node, and the floating IP on db1.
+func newTestCluster(t *testing.T) *testCluster {
+	t.Helper()
+	c := &testCluster{testNetwork: newTestNetwork(t), attributes: map[string]map[string]string{}}
+	c.addSwitch(t)
+	c.addNode(t, "db2", 4)
+	c.addNode(t, "db3", 5)
+	c.onClient(t, func() { ip(t, "addr add 192.168.144.9/24 dev switch") })
+	for _, name := range []string{"db1", "db2", "db3"} {
+		n := &testNode{c: c, name: name, kernel: netlinkKernel{}, namespace: c.agentNS}
+		if name != "db1" {
+			var err error
+			if n.namespace, err = netns.GetFromName(name); err != nil {
+				t.Fatal(err)
+			}
+			t.Cleanup(func() { n.namespace.Close() })
+		}
+		c.nodes = append(c.nodes, n)
+		c.setAttribute(crm.Change{Node: name, Name: crm.ProtocolAttribute, Value: "4"})
+		go serveEcho(n.listen(t, 3306), name)
+		t.Cleanup(n.background.Wait)
+	}
+	c.nodes[0].run(t, ocf.Success, "start")
+	return c
+}
+
+// listen opens a port on the node.
+func (n *testNode) listen(t *testing.T, port int) (server net.Listener) {
+	t.Helper()
+	n.c.inNamespace(t, n.namespace, func() {
+		var err error
+		if server, err = net.Listen("tcp", fmt.Sprintf("[::]:%d", port)); err != nil {
+			t.Fatal(err)
+		}
+	})
+	t.Cleanup(func() { server.Close() })
+	return server
+}
+
+// serveEcho sends the name of the node to each client, and then all data that it receives from the client.
+func serveEcho(server net.Listener, name string) {
+	for {
+		connection, err := server.Accept()
+		if err != nil {
+			return
+		}
+		go func() {
+			defer connection.Close()
+			fmt.Fprintln(connection, name)
+			_, _ = io.Copy(connection, connection) // the connection may end at any time
+		}()
+	}
+}
+
+// agent returns the agent of the node.
+func (n *testNode) agent() *agent {
+	return &agent{
+		kernel: n.kernel, cluster: n, server: n, database: n.database, state: runDirectory{"/run/holdfast/" + n.name},
+		announcer: announceProgram{path: n.c.announce, directory: "/run/holdfast/" + n.name},
+	}
+}
+
+// run runs an action on the node, and checks its exit status.
+func (n *testNode) run(t *testing.T, want ocf.Code, action string, params ...string) string {
+	t.Helper()
+	env := map[string]string{
+		"OCF_RESKEY_ip": floatingIP, "OCF_RESKEY_arp_late": "0", "OCF_RESKEY_end_connections": "true",
+		"OCF_RESOURCE_INSTANCE": "vip", "OCF_RESKEY_CRM_meta_on_node": n.name, "OCF_RESKEY_CRM_meta_interval": "1000",
+		"OCF_RESKEY_CRM_meta_timeout": "300000",
+	}
+	for _, p := range params {
+		name, value, _ := strings.Cut(p, "=")
+		env["OCF_RESKEY_"+name] = value
+	}
+	if action == "probe" {
+		action, env["OCF_RESKEY_CRM_meta_interval"] = "monitor", "0"
+	}
+	a := n.agent()
+	execute := func(a *agent, action string) (ocf.Code, string) {
+		var output bytes.Buffer
+		code := ocf.Run(context.Background(), agentDefinition(a), ocf.Env{
+			Args: []string{action}, Getenv: func(name string) string { return env[name] }, Stdout: &output, Stderr: &output,
+		})
+		return code, output.String()
+	}
+	var output string
+	n.c.inNamespace(t, n.namespace, func() {
+		var code ocf.Code
+		if code, output = execute(a, action); code != want {
+			t.Errorf("%s on %s: status %v, want %v: %s", action, n.name, code, want, output)
+		}
+	})
+	return output
+}
+
+// move moves the floating IP between two nodes, as Pacemaker does.
+func (c *testCluster) move(t *testing.T, from, to *testNode, params ...string) {
+	t.Helper()
+	from.run(t, ocf.Success, "stop", params...)
+	to.run(t, ocf.Success, "start", params...)
+	from.run(t, ocf.NotRunning, "probe", params...)
+	to.run(t, ocf.Success, "probe", params...)
+}
+
+// configuration returns the addresses, routes and firewall rules of the node, which a drain changes.
+func (n *testNode) configuration(t *testing.T) string {
+	t.Helper()
+	var all string
+	n.c.inNamespace(t, n.namespace, func() {
+		rules, err := exec.Command("nft", "list", "ruleset").CombinedOutput()
+		if err != nil {
+			t.Fatalf("%v: %s; install nftables", err, rules)
+		}
+		all = ip(t, "-4 addr") + ip(t, "rule") + ip(t, "-4 route show table all") + string(rules)
+	})
+	return all
+}
