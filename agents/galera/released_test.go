@@ -13,6 +13,7 @@ import (
 	"holdfast/agents/galera/bootstrap"
 	"holdfast/agents/galera/mariadb"
 	"holdfast/internal/crm"
+	"holdfast/internal/fitness"
 	"holdfast/ocf"
 )
 
@@ -167,6 +168,24 @@ func TestReleasedHistory(t *testing.T) {
 	} {
 		if got := releasedView().historyOf(permanent, node); got != want {
 			t.Errorf("%s: got %#v, want %#v", node, got, want)
+		}
+	}
+}
+
+// The samples are from a node with a global read lock.
+func TestReleasedFitness(t *testing.T) {
+	saved, err := parseState(readReleasedState(t, "6fc590d1"))
+	if err != nil || saved.phase != member {
+		t.Fatalf("state %+v, %v", saved, err)
+	}
+	memory, err := fitness.ParseMemory(saved.fitness)
+	if err != nil {
+		t.Fatal(err)
+	}
+	published := releasedView().of("db2").ReadFitness(readReleasedAttributes(t, "6fc590d1/attributes.json"))
+	for _, got := range []fitness.Value{memory.Value(), published} {
+		if want := "usable desynced 2027-01-05T16:57:28.228Z"; got.String() != want {
+			t.Errorf("the fitness is %q, want %q", got, want)
 		}
 	}
 }

@@ -189,3 +189,18 @@ func checkPath(t *testing.T, stored []map[string]any, r incident.Record) {
 		begin = end
 	}
 }
+
+// The sample has two entries of a cluster's journal: the event and the record of an early takeover.
+func TestReleasedTakeover(t *testing.T) {
+	l, err := Read(t.Context(), filepath.Join(released, "6fc590d1/journal.json"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	records, recordsErr := l.Records()
+	events, eventsErr := l.Events("db1")
+	if recordsErr != nil || eventsErr != nil || len(records) != 1 || len(events) != 1 {
+		t.Fatalf("%d records, %v; %d events, %v; want one of each", len(records), recordsErr, len(events), eventsErr)
+	}
+	checkValues(t, storedObjects(t, l, "CRMBRIDGE_RECORD")[0], records[0])
+	checkValues(t, storedObjects(t, l, "CRMBRIDGE_EVENT")[0], events[0])
+}
