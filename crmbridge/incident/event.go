@@ -280,7 +280,7 @@ type Address struct {
 	Prefix    string `json:"prefix"` // as 192.168.205.70/24
 	Interface string `json:"interface"`
 	// HandOver means that the address was removed in a planned move with hand_over: the node still serves
-	// the clients that send to it.
+	// the clients that send to it. Only the journals of releases 0.1 and 0.2 have it.
 	HandOver bool `json:"hand_over,omitempty"`
 	// Lease means that the address has a limited lifetime, as in an early takeover.
 	Lease bool `json:"lease,omitempty"`

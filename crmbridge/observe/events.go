@@ -3,7 +3,6 @@ package observe
 import (
 	"fmt"
 	"net"
-	"net/netip"
 	"os"
 	"strings"
 	"time"
@@ -25,10 +24,9 @@ type translator struct {
 	fencing       fencingView
 	corosync      corosyncView
 	units         map[string]unit.State
-	addresses     map[string]bool     // assigned to this node, by prefix
-	handOvers     map[netip.Addr]bool // floating IPs that this node keeps on the loopback interface
-	addressesRead bool                // addresses were read at least once
-	clockRead     time.Time           // when clock was read
+	addresses     map[string]bool // assigned to this node, by prefix
+	addressesRead bool            // addresses were read at least once
+	clockRead     time.Time       // when clock was read
 	clock         incident.Clock
 	viewID        string        // the ID of the newest Galera view
 	view          incident.View // the newest Galera view
@@ -64,7 +62,7 @@ type machine interface {
 func newTranslator(node string, m machine) *translator {
 	return &translator{
 		node: node, machine: m, cib: newCIBView(), fencing: newFencingView(),
-		units: map[string]unit.State{}, addresses: map[string]bool{}, handOvers: map[netip.Addr]bool{},
+		units: map[string]unit.State{}, addresses: map[string]bool{},
 		reconnected: map[sourceName]bool{}, logPatterns: logPatterns(),
 	}
 }

@@ -69,7 +69,6 @@ func (t *translator) addressListEvents(o observation, now addressList) []inciden
 	isReconnect := t.consumeReconnect(sourceAddresses, t.addressesRead)
 	before := t.addresses
 	t.addresses, t.addressesRead = map[string]bool{}, true
-	clear(t.handOvers)
 	var events []incident.Event
 	for _, a := range now {
 		if before[a.Address.String()] {
@@ -94,13 +93,11 @@ func (t *translator) addressListEvents(o observation, now addressList) []inciden
 // addressEvents returns an event if an IP address was added or removed; nil if this is already
 // known, because the kernel may report a change twice.
 //
-// A floating IP on the loopback interface is no event. For a hand-over, ocf:holdfast:IPaddr2 adds it there
-// with a limited lifetime, before it removes it from the other interface.
+// A floating IP on the loopback interface is no event, because the node does not answer ARP requests for it.
 func (t *translator) addressEvents(o observation, a kernel.Address, initial bool) []incident.Event {
 	const loopback = 1 // the index of the interface
 	ip, prefix := a.Address.Addr(), a.Address.String()
 	if a.Interface == loopback && !ip.IsLoopback() {
-		t.handOvers[ip] = a.Present && a.Temporary
 		return nil
 	}
 	if t.addresses[prefix] == a.Present {
@@ -114,8 +111,7 @@ func (t *translator) addressEvents(o observation, a kernel.Address, initial bool
 		delete(t.addresses, prefix)
 	}
 	return single(t.newEvent(o, incident.Event{Kind: kind, Node: t.node, Initial: initial, Address: incident.Address{
-		Prefix: prefix, Interface: t.machine.interfaceName(a.Interface), HandOver: !a.Present && t.handOvers[ip],
-		Lease: a.Temporary,
+		Prefix: prefix, Interface: t.machine.interfaceName(a.Interface), Lease: a.Temporary,
 	}}))
 }
 

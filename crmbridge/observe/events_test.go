@@ -335,27 +335,12 @@ func TestUnitStoppedOrDied(t *testing.T) {
 	}
 }
 
-// TestHandOver: the removal of a floating IP is a hand-over only while the loopback interface has
-// the address with a limited lifetime.
-func TestHandOver(t *testing.T) {
-	vip, kept := netip.MustParsePrefix("192.0.2.1/24"), netip.MustParsePrefix("192.0.2.1/32")
-	temporary := kernel.Address{Address: kept, Interface: 1, Present: true, Temporary: true}
-	for _, tt := range []struct {
-		name     string
-		loopback []kernel.Address
-		want     bool
-	}{
-		{"during a hand-over", []kernel.Address{temporary}, true},
-		{"after a hand-over", []kernel.Address{temporary, {Address: kept, Interface: 1, Temporary: true}}, false},
-		{"an entry of an administrator", []kernel.Address{{Address: kept, Interface: 1, Present: true}}, false},
-	} {
-		tr := newTranslator("db1", fakeMachine{})
-		for _, a := range append(tt.loopback, kernel.Address{Address: vip, Present: true}) {
-			tr.observationEvents(observation{sourceAddresses, noon, a})
-		}
-		events := tr.observationEvents(observation{sourceAddresses, noon, kernel.Address{Address: vip}})
-		if len(events) != 1 || events[0].Address.HandOver != tt.want {
-			t.Errorf("%s: got %+v, want one event with HandOver %t", tt.name, events, tt.want)
+func TestFloatingIPOnLoopbackIsNoEvent(t *testing.T) {
+	tr := newTranslator("db1", fakeMachine{})
+	for _, isPresent := range []bool{true, false} {
+		a := kernel.Address{Address: netip.MustParsePrefix("192.0.2.1/32"), Interface: 1, Present: isPresent}
+		if events := tr.observationEvents(observation{sourceAddresses, noon, a}); len(events) > 0 {
+			t.Errorf("%+v gives the events %+v, want none", a, events)
 		}
 	}
 }
