@@ -16,7 +16,6 @@ import (
 	"strings"
 	"testing"
 
-	"holdfast/internal/cluster/config"
 	"holdfast/internal/cluster/plan"
 )
 
@@ -137,15 +136,6 @@ func TestMetadataHasTheOperationsOfTheScript(t *testing.T) {
 		if len(want) < 3 || !slices.Equal(got, want) {
 			t.Errorf("the meta-data of %s has the operations\n%s\nwant\n%s", agent, strings.Join(got, "\n"), strings.Join(want, "\n"))
 		}
-	}
-}
-
-// TestDefaultOfHandOver: holdfast-cluster omits the parameter hand_over if it has the default of the agent.
-func TestDefaultOfHandOver(t *testing.T) {
-	t.Parallel()
-	agent := regexp.MustCompile(`"hand_over", .*Default: "(\d+)"`).FindStringSubmatch(readText(t, "../agents/ipaddr2/parameters.go"))
-	if len(agent) != 2 || agent[1] != strconv.Itoa(config.DefaultHandOver) {
-		t.Errorf("the defaults are %q in the agent, and %d in holdfast-cluster", agent, config.DefaultHandOver)
 	}
 }
 

@@ -86,7 +86,7 @@ func TestDryRunPrintsEveryCommand(t *testing.T) {
 			"NODES=db1=192.168.205.71 db2=192.168.205.72 db3=192.168.205.73 db4=192.168.205.74 db5=192.168.205.75", "FENCE_AGENT=none", "ALLOW_NO_FENCING=yes",
 			"ADDRESS_INTERFACE=bond0", "ADDRESS=fd00::70", "ADDRESS_PREFIX=64", "RESTART_AFTER=900", "STOP_TIMEOUT=600",
 		},
-		"ipv6":      {"NODES=db1=fd00:205::71 db2=fd00:205::72 db3=fd00:205::73", "HAND_OVER=30", "DRAIN_TIMEOUT", "STOP_TIMEOUT"},
+		"ipv6":      {"NODES=db1=fd00:205::71 db2=fd00:205::72 db3=fd00:205::73", "DRAIN_TIMEOUT", "STOP_TIMEOUT"},
 		"two-links": {"NODES=db1=192.168.205.71,fd00::71 db2=192.168.205.72,fd00::72 db3=192.168.205.73,fd00::73"},
 		"readers":   {"READERS=192.168.205.81 192.168.205.82 192.168.205.83 192.168.205.84"},
 	} {
@@ -184,8 +184,8 @@ func TestDryRunReportsOnlyDifferences(t *testing.T) {
 	m.Print("corosync-cmapctl", "totem.interface.0.knet_ping_interval (u32) = 200\ntotem.interface.0.knet_ping_timeout (u32) = 6400\ntotem.interface.0.knet_pong_count (u32) = 10\n")
 	for _, test := range []struct{ action, line, want string }{
 		{"setup", "GCACHE_SIZE=1G", ""},
-		{"setup", "HAND_OVER=5", "pcs -f new.xml resource update vip "},
-		{"prepare", "HAND_OVER=5", ""},
+		{"setup", "DRAIN_TIMEOUT=5", "pcs -f new.xml resource update vip "},
+		{"prepare", "DRAIN_TIMEOUT=5", ""},
 		{"prepare", "GCACHE_SIZE=1G", "gcache.size=1G;"},
 	} {
 		got := execute(on(t.Context(), m), test.action, settingsOption(t, test.line), "--dry-run", "--output=json")

@@ -95,7 +95,7 @@ other nodes than the settings, it changes nothing, and shows what to run.
 
 It deletes options of a fence device that are not in the settings, except those
 that begin with pcmk_. Other resources keep what you have added with pcs, except
-for nic and hand_over. They also keep a value whose setting is not in the file.`,
+for nic. They also keep a value whose setting is not in the file.`,
 		Example: "  holdfast-cluster setup --dry-run",
 	}, func(ctx context.Context, _ []string) error {
 		if err := a.run(ctx, change.Task.Setup); err != nil {

@@ -22,10 +22,6 @@ const (
 	clientsTable = "../../build/clients.md"
 	// naiveClient is the only client that may get errors: it has one connection and no timeouts.
 	naiveClient = "naive"
-	// clientsHandOver is the parameter hand_over of the floating IP. With it, plannedMove must not cause
-	// errors of naiveClient either.
-	clientsHandOver = 10 * time.Minute
-	plannedMove     = "planned-move"
 	// clientsLimit is the wait that no example client should exceed. The table marks the faults in which one
 	// does. The test does not fail, because the machine may be busy.
 	clientsLimit = 2500 * time.Millisecond
@@ -62,7 +58,6 @@ func testClients(t *testing.T) {
 	t.Setenv("GCACHE_SIZE", smallGCache)
 	f := startLab(t)
 	f.prioritizeNodes(t)
-	f.setHandOver(t, clientsHandOver)
 	command := withHighPriority(t) + " chaos run " + strings.Join(faults, " ") + options + " --out " + dir
 	if err := newChaosDir(t, f).injectFaults(t, f, command); err != nil {
 		t.Errorf("chaos ended with %v", err)
@@ -76,7 +71,7 @@ func testClients(t *testing.T) {
 	}
 	for _, repetition := range all {
 		for _, name := range names {
-			if name == naiveClient && repetition.Name != plannedMove {
+			if name == naiveClient {
 				continue
 			}
 			if _, failed := figures.ClientResult(all, repetition.Name, name); failed > 0 {
@@ -100,8 +95,7 @@ func describeClientsTest(t *testing.T, dir string) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return fmt.Sprintf("The cluster had the setting `HAND_OVER=%.0f`, so that a planned move ends no connection.\n"+
-		"All nodes shared one machine. So that they delay each other less, the running servers, Pacemaker and the clients\n"+
+	return fmt.Sprintf("All nodes shared one machine. So that they delay each other less, the running servers, Pacemaker and the clients\n"+
 		"had a higher priority than a node that boots, and the servers had `GCACHE_SIZE=%s`.\n%s\n",
-		clientsHandOver.Seconds(), smallGCache, figures.MeasuredWith(run.Started, run.Versions))
+		smallGCache, figures.MeasuredWith(run.Started, run.Versions))
 }

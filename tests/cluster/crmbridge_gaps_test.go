@@ -219,7 +219,7 @@ func (f *fixture) checkMoveIsRecorded(t *testing.T, node string) {
 	to := otherNode(holder)
 	f.run(t, node, "pcs", "resource", "move", "vip", to)
 	r := f.waitRecord(t, node, []string{"moved"}, begin)
-	if !r.Planned || r.From != holder || r.To != to || r.Interruption <= 0 && node != holder { // only holder knows of the hand-over
+	if !r.Planned || r.From != holder || r.To != to || r.Interruption <= 0 {
 		t.Errorf("the record of a move from %s to %s: %+v", holder, to, r)
 	}
 }

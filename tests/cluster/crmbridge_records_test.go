@@ -76,7 +76,6 @@ type pointInTime struct {
 // checkFailoverRecords moves the floating IP, kills a server and cuts the power of a node. After
 // each fault, all surviving nodes must soon have a record with the same ID and the right cause.
 func checkFailoverRecords(t *testing.T, f *fixture) {
-	f.setHandOver(t, defaultHandOver) // the record of the planned move must show it
 	for _, fault := range []struct {
 		name, cause string
 		// remoteCause is also accepted on the other nodes, because a monitor can run while the
@@ -117,10 +116,6 @@ func checkFailoverRecords(t *testing.T, f *fixture) {
 				t.Logf("%s: %+v", node, r)
 				if r.Planned != fault.planned || r.Cause.Node != "" && !fault.planned && r.Cause.Node != victim || r.From != victim {
 					t.Errorf("%s: planned %v, cause on %s, moved from %s; want planned %v on %s", node, r.Planned, r.Cause.Node, r.From, fault.planned, victim)
-				}
-				isHandOver := slices.ContainsFunc(r.Facts, func(fact incident.Fact) bool { return fact.HandOver })
-				if want := fault.planned && node == victim; isHandOver != want {
-					t.Errorf("%s: the record has a hand-over: %t, want %t", node, isHandOver, want)
 				}
 				if late := r.written.Sub(r.End.At); late > maxRecordLag {
 					t.Errorf("%s: written %v after its end", node, late)

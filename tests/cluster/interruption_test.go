@@ -64,13 +64,9 @@ func (c *backgroundClient) ledgerTime(now time.Time) time.Time {
 }
 
 // measurePlannedMove moves the floating IP to another node and back, and stores how long this
-// interrupts the client. checkInterruption compares other interruptions with this time. So it switches
-// hand_over off meanwhile: otherwise the old node serves the client until the client uses the new one.
-// Afterwards, the floating IP can be on any node (see setHandOver).
+// interrupts the client. checkInterruption compares other interruptions with this time.
 func (f *fixture) measurePlannedMove(t *testing.T) {
 	t.Helper()
-	before := f.handOver(t)
-	f.setHandOver(t, 0)
 	holder, others := f.holder(t)
 	begin := time.Now()
 	var summary ledgerSummary
@@ -86,7 +82,6 @@ func (f *fixture) measurePlannedMove(t *testing.T) {
 		t.Errorf("a planned move interrupted clients for %v, want at most %v", summary.interruption, maxPlannedMove)
 	}
 	f.client.plannedMove = summary.interruption
-	f.run(t, "db1", "pcs", "resource", "update", "vip", "hand_over="+before)
 	f.run(t, "db1", "crm_resource", "--wait", "--timeout", "120")
 }
 

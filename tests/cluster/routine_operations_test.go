@@ -82,21 +82,17 @@ func upgradesGuide(t *testing.T) []commandBlock {
 
 // runRollingChange runs commands on all nodes at once, and waits until the cluster is healthy.
 // script is runOnce or runWithKills. Each server must have restarted once and rejoined with IST.
-// The node with the floating IP must have been the last one. Meanwhile, a client always has an open
-// transaction, and another one is idle. Neither may get an error, although they repeat nothing.
+// The node with the floating IP must have been the last one.
 func (f *fixture) runRollingChange(t *testing.T, script, commands string) {
 	t.Helper()
 	f.measurePlannedMove(t)
-	f.setHandOver(t, defaultHandOver)
 	holder, others := f.holder(t)
-	clients := f.startSteadyClients(t, "job", "pool")
 	begin := time.Now()
 	if err := f.runOnAllNodes(t.Context(), "sh", "-ec", script, "sh", commands); err != nil {
 		t.Fatal(err)
 	}
 	f.waitHealthy(t, "db1")
 	f.waitSynced(t)
-	clients.checkNoErrors(t, f, "db1")
 	f.checkInterruption(t, "after the restart of all servers", begin, 1)
 	f.checkServerStarts(t, begin, 1)
 	for _, node := range lab.NodeNames() {

@@ -21,7 +21,7 @@ import (
 func readerCases() []routineCase {
 	return []routineCase{
 		{name: "readers", expected: "each node serves reads, and a failure moves only the address for reading of its node", run: testReaders},
-		{name: "waiting-client", expected: "without hand_over, a client that waits for an answer is reset when the floating IP has moved", run: testWaitingClient},
+		{name: "waiting-client", expected: "a client that waits for an answer is reset when the floating IP has moved", run: testWaitingClient},
 		{name: "waiting-client-power-cut", expected: "clients that wait for a node without power are reset when the floating IP has moved", run: testWaitingClientPowerCut},
 	}
 }
@@ -310,10 +310,8 @@ func checkConnectionLost(t *testing.T, client <-chan error, timeout time.Duratio
 	}
 }
 
-// testWaitingClient moves the floating IP while a client waits for an answer. With hand_over, the client would
-// keep its connection.
+// testWaitingClient moves the floating IP while a client waits for an answer.
 func testWaitingClient(t *testing.T, f *fixture) {
-	f.setHandOver(t, 0)
 	holder, others := f.holder(t)
 	clients := f.startWaitingClients(t, holder, others[0])
 	f.moveFloatingIPTo(t, others[1])

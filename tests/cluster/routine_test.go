@@ -45,7 +45,7 @@ func routineCases() []routineCase {
 		nodeCases(),
 		readerCases(),
 		takeoverCases(),
-		handOverCases(),
+		oneWriterCases(),
 		haproxyCases(),
 		certificateCases(),
 		backupCases(),

@@ -64,7 +64,7 @@ bash -ex commands </dev/null`
 // the other 30 s, because they detect a hung server by this timeout.
 const heartbeatCommands = `/^pcs cluster cib /,$ {
 	/ stonith /d; / fence-/d; s/ocf:holdfast:/ocf:heartbeat:/; s/ end_connections=true//
-	s/ drain_timeout=[0-9]*//; s/ hand_over=[0-9]*//
+	s/ drain_timeout=[0-9]*//
 	s/ tolerated_pause=[0-9]*//; s/ early_takeover=true//; /-on-successor /d
 	s/ timeout=90s/ timeout=30s/; p
 }`

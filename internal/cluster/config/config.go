@@ -17,8 +17,8 @@ import (
 // File is the default path of the settings.
 const File = "/etc/holdfast/cluster.conf"
 
-// DefaultHandOver is the default of HAND_OVER, and of the agent's parameter hand_over.
-const DefaultHandOver = 30
+// Ignored is a setting of earlier releases. A file may have it, but it has no effect.
+const Ignored = "HAND_OVER"
 
 // Settings are the checked settings. Each time has the unit of its setting.
 type Settings struct {
@@ -35,7 +35,6 @@ type Settings struct {
 
 	ToleratedPause, Token, Consensus, Join, SuspectTimeout       int
 	DatabaseMonitor, AddressMonitor, PromoteTimeout, StopTimeout int
-	HandOver                                                     int
 
 	CacheSize, TransferMethod     string
 	Encryption                    string // a step of encrypt; "" is yes for a new cluster, and no change for an existing one
@@ -65,17 +64,17 @@ func defaults() map[string]string {
 		"FENCE_OPTIONS": "", "ALLOW_NO_FENCING": "no", "FENCE_MONITOR": "120",
 		"TOLERATED_PAUSE": "0", "EARLY_TAKEOVER": "no", "TOKEN": "", "CONSENSUS": "", "LINK_TIMEOUT": "",
 		"JOIN": "50", "SUSPECT_TIMEOUT": "500", "GCACHE_SIZE": "256M", "SST_METHOD": "mariabackup", "ENCRYPTION": "",
-		"DATABASE_MONITOR": "1", "ADDRESS_MONITOR": "1", "PROMOTE_TIMEOUT": "3600", "HAND_OVER": fmt.Sprint(DefaultHandOver),
+		"DATABASE_MONITOR": "1", "ADDRESS_MONITOR": "1", "PROMOTE_TIMEOUT": "3600",
 		"STOP_TIMEOUT": "120", "ALLOW_NON_INNODB": "yes",
 		"RESTART_AFTER": "300", "RELEASE_SLOW_NODE": "yes", "MAX_BACKLOG": "1G", "OVERWRITE_INCONSISTENT": "no",
-		"DRAIN_TIMEOUT": "0", "CATCH_UP_TIMEOUT": "500",
+		"DRAIN_TIMEOUT": "500", "CATCH_UP_TIMEOUT": "500", "FRESH_READS": "yes",
 	}
 }
 
 // Dialect returns the form and the keys of the file.
 func Dialect() settings.Dialect {
 	return settings.Dialect{
-		Manual: "holdfast-cluster", Keys: slices.AppendSeq(required(), maps.Keys(defaults())),
+		Manual: "holdfast-cluster", Keys: slices.AppendSeq(append(required(), Ignored), maps.Keys(defaults())),
 		Family: regexp.MustCompile(`^FENCE_OPTIONS_[A-Za-z0-9._-]+$`),
 	}
 }
@@ -91,6 +90,10 @@ func Parse(path, text, hostname string) (Settings, error) {
 		p.Warnings = append(p.Warnings, path+" "+warning)
 	}
 	for _, a := range file.Assignments {
+		if a.Key == Ignored {
+			p.warnf("%s line %d: %s is ignored, because a planned move ends all connections after DRAIN_TIMEOUT; delete the line when all nodes have Holdfast 0.3 or later", path, a.Line, a.Key)
+			continue
+		}
 		p.values[a.Key], p.inFile[a.Key] = a.Value, true
 		// Messages repeat a wrong value, and the rest of such a line can be a secret.
 		if strings.Contains(a.Value, "=") && a.Key != "NODES" && !mayHaveSecret(a.Key) {

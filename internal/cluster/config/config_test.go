@@ -50,8 +50,8 @@ func diffSettings(want, got config.Settings) string {
 func TestExample(t *testing.T) {
 	t.Parallel()
 	s := mustParse(t, packaging.ClusterSettings)
-	got := fmt.Sprintln(s.Name, s.Names("db2"), s.GaleraAddress(), s.Address, s.Prefix, s.HandOver, s.CacheSize, s.EarlyTakeover, s.AllowNonInnoDB, s.Warnings)
-	if want := "holdfast [db1 db3] gcomm://192.168.205.71,192.168.205.72,192.168.205.73 192.168.205.70 24 0 256M true false []\n"; got != want {
+	got := fmt.Sprintln(s.Name, s.Names("db2"), s.GaleraAddress(), s.Address, s.Prefix, s.Value("FRESH_READS"), s.CacheSize, s.EarlyTakeover, s.AllowNonInnoDB, s.Warnings)
+	if want := "holdfast [db1 db3] gcomm://192.168.205.71,192.168.205.72,192.168.205.73 192.168.205.70 24 yes 256M true false []\n"; got != want {
 		t.Errorf("got  %swant %s", got, want)
 	}
 }
@@ -178,7 +178,7 @@ func TestCompose(t *testing.T) {
 	// Compose writes a value only where the example has a line.
 	s := mustParse(t, packaging.ClusterSettings)
 	for _, key := range config.Dialect().Keys {
-		if !s.IsSet(key) {
+		if !s.IsSet(key) && key != config.Ignored {
 			t.Errorf("the example has no line for %s", key)
 		}
 	}

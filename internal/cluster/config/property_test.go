@@ -67,11 +67,11 @@ func (g generator) values() (plain, typed map[string]string) {
 	set("FENCE_OPTIONS", "ip=192.0.2.9 password="+g.secret(`$\#=,`))
 	set("FENCE_OPTIONS_db2", "port=2")
 	set("HACLUSTER_PASSWORD", g.secret(`$\#=,`))
-	for _, key := range []string{"EARLY_TAKEOVER", "ENCRYPTION", "ALLOW_NON_INNODB", "ALLOW_NO_FENCING", "RELEASE_SLOW_NODE", "OVERWRITE_INCONSISTENT"} {
+	for _, key := range []string{"EARLY_TAKEOVER", "ENCRYPTION", "ALLOW_NON_INNODB", "ALLOW_NO_FENCING", "FRESH_READS", "RELEASE_SLOW_NODE", "OVERWRITE_INCONSISTENT"} {
 		words := [][]string{{"yes", "true", "on"}, {"no", "false", "off"}}[g.IntN(2)]
 		set(key, words[0], g.mixCase(g.pick(words...)))
 	}
-	for _, key := range []string{"HAND_OVER", "STOP_TIMEOUT", "PROMOTE_TIMEOUT", "RESTART_AFTER", "FENCE_MONITOR"} {
+	for _, key := range []string{"STOP_TIMEOUT", "PROMOTE_TIMEOUT", "RESTART_AFTER", "FENCE_MONITOR"} {
 		n := 1 + g.IntN(100)
 		set(key, fmt.Sprint(60*n), fmt.Sprint(60*n, g.mixCase("s")), fmt.Sprint(n, g.pick("m", "min", " minutes")), fmt.Sprint(60000*n, "ms"))
 	}

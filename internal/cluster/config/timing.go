@@ -85,7 +85,6 @@ func (p *parser) parseTiming() {
 	if p.values["LINK_TIMEOUT"] != "" {
 		p.linkTimeout = p.parseTime("LINK_TIMEOUT", millisecond, 1, longest)
 	}
-	p.HandOver = p.parseTime("HAND_OVER", second, 0, 999_999)
 	p.parseTime("RESTART_AFTER", second, 10, longest)
 	// A stop that exceeds its timeout fences the node. The stop of a server first waits for transactions and for the
 	// process, and the actions of a floating IP have 20 s.
@@ -121,6 +120,7 @@ func (p *parser) parseServer() {
 		p.parseBool("ENCRYPTION")
 	}
 	p.Encryption = p.values["ENCRYPTION"]
+	p.parseBool("FRESH_READS")
 	p.parseBool("RELEASE_SLOW_NODE")
 	p.parseBool("OVERWRITE_INCONSISTENT")
 	p.AllowNonInnoDB, p.EarlyTakeover = p.parseBool("ALLOW_NON_INNODB"), p.parseBool("EARLY_TAKEOVER")

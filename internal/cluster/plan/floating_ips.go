@@ -35,13 +35,9 @@ func (p *planner) planFloatingIP(id, address string, meta ...string) {
 	if config.IsIPv6(address) {
 		parameters = append(parameters, "nodad=true")
 	}
-	handOver := "hand_over=" // a new parameter would restart the floating IPs of an existing cluster
-	if p.HandOver != config.DefaultHandOver {
-		handOver += strconv.Itoa(p.HandOver)
-	}
 	r := primitive{
 		id:         id,
-		parameters: slices.Concat(parameters, p.agentParameters(id, "drain_timeout", "catch_up_timeout", "early_takeover"), []string{"nic=" + p.Interface, handOver}),
+		parameters: slices.Concat(parameters, p.agentParameters(id, "drain_timeout", "catch_up_timeout", "early_takeover"), []string{"nic=" + p.Interface}),
 		operations: []state.Operation{
 			{Name: "start", Timeout: "20s"}, {Name: "stop", Timeout: "20s"}, {Name: "monitor", Interval: seconds(p.AddressMonitor), Timeout: "90s"},
 		},

@@ -73,9 +73,9 @@ func OptionFile(s config.Settings, o *state.Observation, step string) string {
 	if tls != "" || step == Transfers { // with 4, the donor and the joiner check each other's certificate
 		transfers = fmt.Sprintf("encrypt = 4\ntca     = %[1]s\ntcert   = %[1]s\ntkey    = %[1]s", state.CertificateFile)
 	}
-	// The comments are deleted, too, so that the file of a cluster without these settings does not change.
+	// The comments are deleted, too, so that the file of a cluster without this setting does not change.
 	template := strings.Join(slices.DeleteFunc(slices.Collect(strings.Lines(packaging.OptionFile)), func(line string) bool {
-		return !s.EarlyTakeover && strings.Contains(line, "wsrep_notify_cmd") || s.AllowNonInnoDB && strings.Contains(line, "STRICT_REPLICATION")
+		return s.AllowNonInnoDB && strings.Contains(line, "STRICT_REPLICATION")
 	}), "")
 	text := strings.NewReplacer(
 		"@CLUSTER_NAME@", s.Name, "@NODE_NAME@", node.Name, "@NODE_ADDRESS@", node.GaleraHost(), "@CLUSTER_ADDRESS@", s.GaleraAddress(),
@@ -131,8 +131,12 @@ func HiddenOptions(o *state.Observation) []string {
 		if name == "wsrep_sst_auth" { // it has a password
 			value = "********"
 		}
-		messages = append(messages, fmt.Sprintf("%s=%s in %s has no effect, because %s sets %s; set it in a file that is read later, such as 80-local.cnf",
-			strings.TrimPrefix(name, "sst."), value, o.FileWith(name), state.OptionFileName, own.Get(name)))
+		remedy := "set it in a file that is read later, such as 80-local.cnf"
+		if name == "wsrep_notify_cmd" { // a server has only one such command
+			remedy = `let your script first run ` + own.Get(name) + ` "$@", and ` + remedy
+		}
+		messages = append(messages, fmt.Sprintf("%s=%s in %s has no effect, because %s sets %s; %s",
+			strings.TrimPrefix(name, "sst."), value, o.FileWith(name), state.OptionFileName, own.Get(name), remedy))
 	}
 	slices.Sort(messages)
 	return append(messages, hiddenProviderOptions(o)...)

@@ -12,9 +12,9 @@ import (
 
 func TestOptionFile(t *testing.T) {
 	const (
-		withoutNotify = "wsrep_node_address     = 192.168.205.72\n\n# Galera requires"
-		anyEngine     = "innodb_autoinc_lock_mode = 2\n\n# 1: a commit"
-		key           = "socket.ssl_key=/etc/mysql/holdfast-galera.pem; "
+		notify    = "\nwsrep_notify_cmd       = /usr/lib/holdfast/notify\n"
+		anyEngine = "innodb_autoinc_lock_mode = 2\n\n# 1: a commit"
+		key       = "socket.ssl_key=/etc/mysql/holdfast-galera.pem; "
 	)
 	for _, test := range []struct {
 		settings, step string
@@ -24,13 +24,13 @@ func TestOptionFile(t *testing.T) {
 			"wsrep_cluster_address  = gcomm://192.168.205.71,192.168.205.72,192.168.205.73\n", "wsrep_node_name        = db2\n",
 			"evs.suspect_timeout=PT4.000S; evs.inactive_timeout=PT12.000S; evs.install_timeout=PT8.000S; evs.keepalive_period=PT0.800S; evs.inactive_check_period=PT0.400S;",
 			"gcache.size=2G;", "wsrep_sst_method = rsync\n", key + "socket.dynamic=no\"", "\nencrypt = 4\n", "\n# encryption: yes\n",
-			"\nwsrep_notify_cmd       = /usr/lib/holdfast/notify\n", "\nwsrep_mode               = STRICT_REPLICATION\n",
+			notify, "\nwsrep_mode               = STRICT_REPLICATION\n",
 		}, []string{"listen_addr"}},
 		{"NODES=db1=fd00::71 db2=fd00::72 db3=fd00::73", plan.Encrypted,
 			[]string{"= gcomm://[fd00::71],[fd00::72],[fd00::73]\n", "wsrep_node_address     = [fd00::72]\n", "; gmcast.listen_addr=tcp://[::]:4567;"}, nil},
-		// Without these settings, not even a comment is added, because check would report the file of an existing cluster.
-		{"EARLY_TAKEOVER|ALLOW_NON_INNODB", plan.Encrypted, []string{withoutNotify, anyEngine}, nil},
-		{"EARLY_TAKEOVER=no|ALLOW_NON_INNODB=yes", plan.Encrypted, []string{withoutNotify, anyEngine}, nil},
+		// For ALLOW_NON_INNODB, not even a comment is added, because check would report the file of an existing cluster.
+		{"EARLY_TAKEOVER|ALLOW_NON_INNODB", plan.Encrypted, []string{notify, anyEngine}, nil},
+		{"EARLY_TAKEOVER=no|ALLOW_NON_INNODB=yes", plan.Encrypted, []string{notify, anyEngine}, nil},
 		{"JOIN", plan.Plain, []string{"suspect_timeout=PT0.500S", "\n# encryption: no\n"}, []string{"socket.ssl_key=", "\nencrypt = 4"}},
 		{"JOIN", plan.Transfers, []string{"suspect_timeout=PT5.000S", "\nencrypt = 4\n"}, []string{"socket.ssl_key="}},
 		{"JOIN", plan.Optional, []string{"suspect_timeout=PT5.000S", key + "socket.dynamic=yes"}, nil},
@@ -78,12 +78,13 @@ func TestProviderOptionsOfOtherFilesAreKept(t *testing.T) {
 
 func TestHiddenOptionsAreReported(t *testing.T) {
 	m := statetest.Healthy(t)
-	m.WriteOptions(statetest.EarlierFile, "wsrep_sst_auth=sst:xyzzy", "default_storage_engine=InnoDB", "wsrep_slave_threads=16",
+	m.WriteOptions(statetest.EarlierFile, "wsrep_sst_auth=sst:xyzzy", "default_storage_engine=InnoDB", "wsrep_slave_threads=16", "wsrep_notify_cmd=/bin/mine",
 		"wsrep_provider_options=pc.weight=2; gcache.size=2G; gcs.fc_limit=256", "[sst]", "sst-log-archive=1")
 	m.WriteOptions(statetest.LaterFile, "innodb_flush_log_at_trx_commit=2")
 	const hidden, later = " " + statetest.EarlierFile + " has no effect, because 70-holdfast-galera.cnf ", "; set it in a file that is read later, such as 80-local.cnf"
 	want := []string{
 		"sst_log_archive=1 in" + hidden + "sets 0" + later,
+		"wsrep_notify_cmd=/bin/mine in" + hidden + `sets /usr/lib/holdfast/notify; let your script first run /usr/lib/holdfast/notify "$@", and` + later[1:],
 		"wsrep_slave_threads=16 in" + hidden + "sets 4" + later,
 		"wsrep_sst_auth=******** in" + hidden + "sets mysql:" + later,
 		"gcache.size=2G in wsrep_provider_options of" + hidden + "has gcache.size=256M; remove the option from " + statetest.EarlierFile +

@@ -183,13 +183,13 @@ func (p *planner) planFenceDevice(node string) {
 func AgentDefaults() map[string]string {
 	return map[string]string{
 		"restart_after": "300", "release_slow_node": "true", "max_backlog": "1024", "overwrite_inconsistent": "false",
-		"drain_timeout": "0", "catch_up_timeout": "500", "tolerated_pause": "0", "early_takeover": "false",
+		"drain_timeout": "500", "catch_up_timeout": "500", "fresh_reads": "true", "tolerated_pause": "0", "early_takeover": "false",
 	}
 }
 
 // agentParameters returns those of the parameters whose settings are in the file, so that a value that an operator has
-// set with pcs stays. It omits the default of the agent, because a new parameter can restart the resource, and pcs
-// rejects it for an older agent, even with an empty value.
+// set with pcs stays. It adds no parameter with the default of the agent, and deletes none: both can restart the
+// resource, and an older agent can lack the parameter or have another default.
 func (p *planner) agentParameters(id string, names ...string) []string {
 	var words []string
 	for _, name := range names {
@@ -199,12 +199,8 @@ func (p *planner) agentParameters(id string, names ...string) []string {
 		} else if value == "yes" || value == "no" {
 			value = strconv.FormatBool(value == "yes")
 		}
-		switch {
-		case !p.IsSet(strings.ToUpper(name)):
-		case value != AgentDefaults()[name]:
+		if p.IsSet(strings.ToUpper(name)) && (value != AgentDefaults()[name] || p.cib.Resource(id).Parameters.Get(name) != "") {
 			words = append(words, name+"="+value)
-		case p.cib.Resource(id).Parameters.Get(name) != "":
-			words = append(words, name+"=")
 		}
 	}
 	return words
@@ -246,7 +242,7 @@ func (p *planner) planServer() {
 	}
 	server := primitive{
 		id:         state.Galera,
-		parameters: append(p.serverAddresses(), p.agentParameters(state.Galera, "restart_after", "release_slow_node", "max_backlog", "overwrite_inconsistent", "tolerated_pause")...),
+		parameters: append(p.serverAddresses(), p.agentParameters(state.Galera, "restart_after", "release_slow_node", "max_backlog", "overwrite_inconsistent", "fresh_reads", "tolerated_pause")...),
 		operations: slices.Concat(operations, []state.Operation{{Name: "promote", Timeout: seconds(p.PromoteTimeout)}}, monitors),
 		// After three failures, Pacemaker waits for two minutes before it starts the server again. requires has its default,
 		// fencing: Pacemaker starts a server only when every lost node is fenced. Otherwise a bootstrap could start from

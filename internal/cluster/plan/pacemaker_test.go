@@ -72,6 +72,10 @@ func TestEachDifferenceGivesOnlyItsEdit(t *testing.T) {
 		m.Replace(&m.CIB, statetest.Pairs("early_takeover=true"), "")
 		m.Replace(&m.CIB, `<rsc_location id="vip-on-successor"/>`, "")
 	}
+	olderParameters := func(m *machine) {
+		m.SetParameter("vip", "hand_over=0")
+		m.SetParameter("vip", "drain_timeout=500")
+	}
 	longStop := replace(`"stop" interval="0s" timeout="120s"`, `"stop" interval="0s" timeout="900s"`)
 	for _, test := range []struct {
 		name, settings string
@@ -97,11 +101,13 @@ func TestEachDifferenceGivesOnlyItsEdit(t *testing.T) {
 		{"value of the operator", "RESTART_AFTER", parameter("galera", "restart_after=9"), nil},
 		{"parameter without a setting", "", parameter("galera", "datadir=/srv"), nil},
 		{"default in another unit", "MAX_BACKLOG=1024M", nil, nil},
-		{"back to the default", "", parameter("galera", "restart_after=9"), []string{server + "restart_after= tolerated_pause=5 op ..."}},
+		{"back to the default", "", parameter("galera", "restart_after=9"), []string{server + "restart_after=300 tolerated_pause=5 op ..."}},
 		{"server", "RESTART_AFTER=10 RELEASE_SLOW_NODE=no MAX_BACKLOG=2G OVERWRITE_INCONSISTENT=yes", nil,
 			[]string{server + "restart_after=10 release_slow_node=false max_backlog=2048 overwrite_inconsistent=true tolerated_pause=5 op ..."}},
+		{"old reads", "FRESH_READS=no", nil, []string{server + "fresh_reads=false tolerated_pause=5 op ..."}},
+		{"fresh reads again", "", parameter("galera", "fresh_reads=false"), []string{server + "fresh_reads=true tolerated_pause=5 op ..."}},
 		{"megabytes", "MAX_BACKLOG=300M", nil, []string{server + "max_backlog=300 ..."}},
-		{"pause turned off", "TOLERATED_PAUSE=0", nil, []string{server + "tolerated_pause= op ..."}},
+		{"pause turned off", "TOLERATED_PAUSE=0", nil, []string{server + "tolerated_pause=0 op ..."}},
 		{"stop timeout", "STOP_TIMEOUT=900", nil, []string{server + "op stop timeout=900s op demote timeout=900s ..."}},
 		{"stop timeout of the operator", "STOP_TIMEOUT", longStop, nil},
 		{"it stays in another edit", "STOP_TIMEOUT PROMOTE_TIMEOUT=7200", longStop, []string{server + "op start timeout=120s op promote timeout=7200s ..."}},
@@ -115,14 +121,17 @@ func TestEachDifferenceGivesOnlyItsEdit(t *testing.T) {
 		{"interface", "ADDRESS_INTERFACE=bond0", nil, []string{vip + "... nic=bond0 ..."}},
 		{"interface deleted", "", parameter("vip", "nic=bond0"), []string{vip + "... nic= ..."}},
 		{"address monitor", "ADDRESS_MONITOR=5", nil, []string{vip + "... op monitor interval=5s ..."}},
-		{"default of hand-over", "HAND_OVER=30", nil, []string{vip + "... hand_over= op ..."}},
-		{"no hand-over in the file and the CIB", "HAND_OVER", replace(statetest.Pairs("hand_over=0"), ""), nil},
-		{"hand-over", "HAND_OVER=300", nil, []string{vip + "... hand_over=300 op ..."}},
-		{"drain", "DRAIN_TIMEOUT=0 CATCH_UP_TIMEOUT=0", nil, []string{vip + "drain_timeout= catch_up_timeout=0 ..."}},
-		{"takeover turned off", "EARLY_TAKEOVER=no", nil, []string{vip + "... early_takeover= ...", "constraint delete vip-on-successor"}},
+		// An older agent takes a missing hand_over for 30, and a missing drain_timeout for 0.
+		{"parameters of an older release stay", "", olderParameters, nil},
+		{"they stay in another edit", "ADDRESS_MONITOR=5", olderParameters, []string{vip + "drain_timeout=500 early_takeover=true nic= op ..."}},
+		{"ignored setting", "HAND_OVER=300", nil, nil},
+		{"no drain", "DRAIN_TIMEOUT=0 CATCH_UP_TIMEOUT=0", nil, []string{vip + "drain_timeout=0 catch_up_timeout=0 ..."}},
+		{"default drain", "", parameter("vip", "drain_timeout=0"), []string{vip + "drain_timeout=500 ..."}},
+		{"drain of the operator", "DRAIN_TIMEOUT", parameter("vip", "drain_timeout=0"), nil},
+		{"takeover turned off", "EARLY_TAKEOVER=no", nil, []string{vip + "early_takeover=false ...", "constraint delete vip-on-successor"}},
 		{"takeover is off", "EARLY_TAKEOVER=no", withoutTakeover, nil},
 		{"takeover not in the file", "EARLY_TAKEOVER", nil, nil},
-		{"takeover turned on", "", withoutTakeover, []string{vip + "... early_takeover=true ...",
+		{"takeover turned on", "", withoutTakeover, []string{vip + "early_takeover=true ...",
 			"constraint location vip rule id=vip-on-successor-rule constraint-id=vip-on-successor score-attribute=vip-takeover defined vip-takeover"}},
 		{"mandatory order", "", replace(` kind="Optional"`, ""),
 			[]string{"constraint delete vip-after-database", "constraint order promote galera-clone then start vip id=vip-after-database kind=Optional"}},

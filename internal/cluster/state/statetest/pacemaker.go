@@ -89,7 +89,7 @@ func primitive(id, kind, parameters, meta, operations string) string {
 }
 
 func (m *Machine) addFloatingIP(id, address, node, meta, constraint string) {
-	m.add(primitive(id, "IPaddr2", "ip="+address+" cidr_netmask=24 end_connections=true drain_timeout=500 early_takeover=true hand_over=0",
+	m.add(primitive(id, "IPaddr2", "ip="+address+" cidr_netmask=24 end_connections=true early_takeover=true",
 		"requires=quorum critical=false migration-threshold=3 "+meta,
 		`<op name="start" interval="0s" timeout="20s"/><op name="stop" interval="0s" timeout="20s"/><op name="monitor" interval="1s" timeout="90s"/>`),
 		fmt.Sprintf(`<rsc_colocation id="%s-with-database"/><rsc_order id="%[1]s-after-database" kind="Optional"/>
