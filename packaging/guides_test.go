@@ -113,6 +113,16 @@ func TestGuidesCreateTheResourcesOfTheScript(t *testing.T) {
 	}
 }
 
+// TestGuidesSetTheNotifyCommand: the lab runs the command of change-over.md, so by-hand.md must have the same.
+func TestGuidesSetTheNotifyCommand(t *testing.T) {
+	t.Parallel()
+	commands := regexp.MustCompile(`(?m)^# printf .*wsrep_notify_cmd.*\n# systemctl start .*$`)
+	want := commands.FindString(readText(t, "../docs/change-over.md"))
+	if got := commands.FindString(readText(t, "../docs/by-hand.md")); want == "" || got != want {
+		t.Errorf("by-hand.md has the commands %q, and change-over.md %q", got, want)
+	}
+}
+
 // TestMetadataHasTheOperationsOfTheScript checks the intervals and timeouts in the meta-data of the agents:
 // pcs uses them for a resource that is created without op.
 func TestMetadataHasTheOperationsOfTheScript(t *testing.T) {

@@ -4,6 +4,7 @@ package cluster
 
 import (
 	"context"
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -27,6 +28,13 @@ func testAdministration(t *testing.T) {
 // agents. No server may restart, and the floating IP may not move. Afterwards, the agents of this
 // project must control both.
 func testChangeOver(t *testing.T, f *fixture) {
+	// A cluster with the heartbeat agents has nothing of Holdfast in its option files.
+	err := f.runOnAllNodes(t.Context(), "sh", "-ec", `sed -i /^wsrep_notify_cmd/d /etc/mysql/mariadb.conf.d/70-holdfast-galera.cnf
+		systemctl stop holdfast-takeover.socket holdfast-takeover.service; rm -f /run/holdfast/takeover.json
+		attrd_updater --name holdfast-member --delete`)
+	if err != nil {
+		t.Fatal(err)
+	}
 	f.useHeartbeatAgents(t)
 	before := f.readPIDFiles(t)
 	holder := f.waitHealthy(t, "db1").Running("vip")[0]
@@ -61,6 +69,7 @@ func testChangeOver(t *testing.T, f *fixture) {
 			t.Errorf("mariadb.service on %s is %s", node, state)
 		}
 	}
+	f.waitOneWriter(t)
 
 	f.run(t, "db1", "sh", "-ec", guide[6].commands)
 	f.waitHealthy(t, "db1")
@@ -74,6 +83,25 @@ func testChangeOver(t *testing.T, f *fixture) {
 		t.Errorf("%d monitors have an interval of 1s, want 2: of the promoted server and of the floating IP:\n%s", n, cib)
 	}
 	f.checkNoFailedActions(t)
+}
+
+// waitOneWriter waits until holdfast-takeover.service runs the installed program and gets the views on every node, and
+// until only the server with the floating IP reads without waiting.
+func (f *fixture) waitOneWriter(t *testing.T) {
+	t.Helper()
+	holder, _ := f.holder(t)
+	for _, node := range lab.NodeNames() {
+		want := "wsrep_sync_wait\t7"
+		if node == holder {
+			want = "wsrep_sync_wait\t0"
+		}
+		waitUntil(t, f.timeout, "the takeover service, and "+want+" on "+node, func(ctx context.Context) (string, bool) {
+			out, err := f.Exec(ctx, node, "sh", "-ec", `cmp /usr/lib/holdfast/takeover /proc/$(systemctl show -P MainPID holdfast-takeover.service)/exe
+				mariadb -N -e "SHOW GLOBAL VARIABLES LIKE 'wsrep_sync_wait'"`)
+			member := f.nodeAttribute(ctx, node, "holdfast-member")
+			return fmt.Sprintf("%s, %v, holdfast-member=%s", out, err, member), strings.TrimSpace(out) == want && member == node
+		})
+	}
 }
 
 // checkGaleraAgent fails the test unless this agent controls all three servers.
