@@ -84,7 +84,7 @@ func (f *fixture) createClusterOnce(ctx context.Context, progress io.Writer) (st
 // createCluster creates a cluster of the running nodes, as an operator does, and prepares it for the
 // tests.
 func (f *fixture) createCluster(ctx context.Context, progress io.Writer) error {
-	if err := f.CreateCluster(ctx, settingsFor(f.options.Debs), progress); err != nil {
+	if err := f.CreateCluster(ctx, clusterSettings(), progress); err != nil {
 		return err
 	}
 	return f.prepareCluster(ctx)

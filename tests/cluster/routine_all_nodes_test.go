@@ -5,8 +5,6 @@ package cluster
 import (
 	"context"
 	"encoding/json"
-	"os/exec"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -22,7 +20,7 @@ func allNodesCases() []routineCase {
 		{name: "restart-all", expected: "restart --all goes on without its terminal, notices a deleted file, waits for a backup, and can be aborted", run: testRestartAll},
 		{name: "upgrade-all", expected: "upgrade --all reboots a node, and goes on after a failure", run: testUpgradeAll},
 		{name: "encrypt-and-rekey-all", expected: "encrypt --all and rekey --all finish, and no secret is in the CIB", run: testEncryptAndRekeyAll},
-		{name: "old-and-new-program", expected: "a node with the released script takes its turn in an upgrade, and --all refuses meanwhile", run: testOldAndNewProgram},
+		{name: "old-and-new-program", expected: "a node with the released program takes its turn in upgrade --all, which refuses while its service is down", run: testOldAndNewProgram},
 	}
 }
 
@@ -229,24 +227,20 @@ func testEncryptAndRekeyAll(t *testing.T, f *fixture) {
 	f.checkNoFailedActions(t)
 }
 
-// testOldAndNewProgram runs the script of the last release on one node. Its package has no unit, and it knows only the
-// settings of its own example.
+// testOldAndNewProgram installs holdfast-cluster of the last release on one node. It knows only the settings of its own
+// example.
 func testOldAndNewProgram(t *testing.T, f *fixture) {
-	const release = "81911b5d"
 	holder, others := f.holder(t)
 	old := others[0]
-	archive := filepath.Join(t.TempDir(), "old.tar")
-	if out, err := exec.CommandContext(t.Context(), "git", "-C", "../..", "archive", "--output", archive, release, "packaging").CombinedOutput(); err != nil {
-		t.Fatalf("read the script of %s, which needs the whole history of the repository: %v\n%s", release, err, out)
-	}
-	if err := f.CopyToNode(t.Context(), old, archive, "/var/tmp/old.tar"); err != nil {
+	f.offerOwnPackage(t) // first, so that all nodes get the same version
+	if err := f.CopyToNode(t.Context(), old, buildOldPackages(t, "holdfast-cluster")[0], "/var/tmp/old.deb"); err != nil {
 		t.Fatal(err)
 	}
-	f.changeNode(t, old, "tar -C /var/tmp -xf /var/tmp/old.tar; chmod 600 /var/tmp/packaging/pcs/cluster.conf; systemctl stop holdfast-cluster",
-		"rm -r /var/tmp/packaging; systemctl start holdfast-cluster")
+	f.changeNode(t, old, "sed -i.new /^FRESH_READS=/d /etc/holdfast/cluster.conf; dpkg --install /var/tmp/old.deb; systemctl stop holdfast-cluster",
+		"mv /etc/holdfast/cluster.conf.new /etc/holdfast/cluster.conf; systemctl start holdfast-cluster")
 	f.checkError(t, holder, old+" has the old holdfast-cluster", "holdfast-cluster", "upgrade", "--all")
-	f.offerOwnPackage(t)
-	f.runRollingChange(t, runOnce, `if cd /var/tmp/packaging/pcs; then ./holdfast-cluster --settings cluster.conf upgrade; else holdfast-cluster upgrade; fi`)
+	f.run(t, old, "systemctl", "start", "holdfast-cluster")
+	f.runRollingChange(t, runOnce, `if [ "$(uname -n)" = `+holder+` ]; then holdfast-cluster upgrade --all; fi`)
 	for _, node := range lab.NodeNames() {
 		f.checkPackagesUpgraded(t, node)
 	}

@@ -18,8 +18,8 @@ import (
 // and problems that holdfast-cluster check finds.
 func operationCases() []routineCase {
 	return []routineCase{
-		{name: "rolling-upgrade", expected: "the nodes are upgraded one after another, the one with the floating IP last, and open transactions can commit", run: testRollingUpgrade},
-		{name: "rolling-restart", expected: "the servers restart with new options one after another, the one with the floating IP last, and open transactions can commit", run: testRollingRestart},
+		{name: "rolling-upgrade", expected: "the nodes are upgraded one after another, the one with the floating IP last", run: testRollingUpgrade},
+		{name: "rolling-restart", expected: "the servers restart with new options one after another, the one with the floating IP last", run: testRollingRestart},
 		{name: "rolling-restart-degraded", expected: "a node keeps the turn while its server is read-only, desynced or unfit, also if root has a password", run: testDegradedRestart},
 		{name: "interrupted-upgrade", expected: "an upgrade finishes after apt has failed, was killed several times, or has unpacked a package only in part", run: testInterruptedUpgrade},
 		{name: "killed-upgrade", expected: "an upgrade finishes on all nodes although it is killed after each change", run: testKilledUpgrade},
@@ -48,7 +48,8 @@ func (f *fixture) offerCopiedPackages(t *testing.T, packages []string, nodes ...
 			for package; do
 				dpkg-deb --raw-extract "../$package.deb" ../tree
 				version=$(dpkg-query -W -f '${Version}' "$package")
-				sed -i "s/^Version: .*/Version: $version` + newerVersion + `/" ../tree/DEBIAN/control
+				dpkg --compare-versions "$(dpkg-deb --field "../$package.deb" Version)" gt "$version" ||
+					sed -i "s/^Version: .*/Version: $version` + newerVersion + `/" ../tree/DEBIAN/control
 				dpkg-deb -Znone --build --root-owner-group ../tree "$package.deb"
 				{ dpkg-deb --field "$package.deb"; echo "Filename: ./$package.deb"; stat -c 'Size: %s' "$package.deb"
 				  echo "SHA256: $(sha256sum "$package.deb" | cut -d ' ' -f 1)"; echo; } >> Packages

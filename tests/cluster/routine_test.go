@@ -56,9 +56,10 @@ func routineCases() []routineCase {
 		pauseCases(),
 		stallRecordCases(),
 		movingInCases(),
+		upgradeCases(),
 	)
 	if debian := os.Getenv("SUITE"); debian == "" || debian == image.DefaultSuite {
-		cases = slices.Concat(cases, upgradeCases(), releaseCases(), sharedStoreCases(), randomBackupCases())
+		cases = slices.Concat(cases, releaseCases(), sharedStoreCases(), randomBackupCases())
 	}
 	return cases
 }

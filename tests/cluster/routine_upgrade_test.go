@@ -5,10 +5,8 @@ package cluster
 import (
 	"context"
 	"encoding/json"
-	"maps"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -17,8 +15,8 @@ import (
 	"holdfast/tests/lab"
 )
 
-// oldCommit is the commit of the packages from which the tests upgrade. They do not work with Debian 13.
-const oldCommit = "c57256c"
+// oldCommit is the commit of the last release, from which the tests upgrade.
+const oldCommit = "6fc590d1"
 
 // upgradeCases upgrade the packages of this project.
 func upgradeCases() []routineCase {
@@ -32,20 +30,6 @@ func upgradeCases() []routineCase {
 		{name: "crmbridge-upgrade", expected: "after an upgrade, crmbridge continues the chain of its journal entries, and shows the old records", ownCluster: true,
 			run: testCrmbridgeUpgrade},
 	}
-}
-
-// settingsFor returns the clusterSettings that these packages accept. Those of oldCommit have no tolerated pause, so
-// they get timeouts for Corosync that suit a busy machine.
-func settingsFor(debs []string) map[string]string {
-	settings := clusterSettings()
-	if !slices.ContainsFunc(debs, func(deb string) bool { return strings.Contains(deb, "deb-"+oldCommit) }) {
-		return settings
-	}
-	delete(settings, "TOLERATED_PAUSE")
-	delete(settings, "EARLY_TAKEOVER")
-	old := map[string]string{"TOKEN": "1000", "CONSENSUS": "1200", "LINK_TIMEOUT": "2100"}
-	maps.Copy(old, settings)
-	return old
 }
 
 // buildOldPackages builds the packages of oldCommit in build, unless they are there, and returns
@@ -88,17 +72,46 @@ func buildOldPackages(t *testing.T, names ...string) []string {
 	return debs
 }
 
+// replaceByOldCluster replaces the lab by one with the packages of oldCommit.
+func (f *fixture) replaceByOldCluster(t *testing.T) {
+	t.Helper()
+	defer func(current []string) { f.options.Debs = current }(f.options.Debs)
+	f.options.Debs = buildOldPackages(t, "holdfast-agents", "holdfast-cluster")
+	if err := f.replaceLab(t.Context(), t); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// finishUpgrade runs the last steps of the changelog. With the example settings, they restart nothing, and check finds
+// no difference afterwards.
+func (f *fixture) finishUpgrade(t *testing.T) {
+	t.Helper()
+	const changelog = "../CHANGELOG.md"
+	before := f.serverStartIDs(t)
+	if err := f.runOnAllNodes(t.Context(), "sh", "-ec", findCommands(t, changelog, "holdfast-cluster prepare")); err != nil {
+		t.Fatal(err)
+	}
+	f.runAction(t, "db1", false, "setup", "--dry-run")
+	f.run(t, "db1", "sh", "-ec", findCommands(t, changelog, "holdfast-cluster setup"))
+	f.checkServersNotRestarted(t, "after the steps of the changelog", before)
+	f.waitOneWriter(t)
+	found := f.runCheck(t.Context(), "db1")
+	for _, want := range []string{"the server is configured", "the cluster has the configuration of the settings", "all nodes have the same settings"} {
+		if !strings.Contains(found, want) {
+			t.Errorf("check does not print %q:\n%s", want, found)
+		}
+	}
+	// pcs must accept a change of a resource that has a parameter of the old agent.
+	f.setFloatingIP(t, "catch_up_timeout=600")
+	f.setFloatingIP(t, "catch_up_timeout=", "hand_over=")
+	f.waitOneWriter(t)
+}
+
 // testAgentsUpgrade creates a cluster with the packages of oldCommit, and upgrades them on one node
 // after another while chaos writes. No server may restart. With powerCut, the power of all nodes is
 // cut before the upgrade of the last one.
 func testAgentsUpgrade(t *testing.T, f *fixture, powerCut bool) {
-	current := f.options.Debs
-	f.options.Debs = buildOldPackages(t, "holdfast-agents", "holdfast-cluster")
-	err := f.replaceLab(t.Context(), t)
-	f.options.Debs = current
-	if err != nil {
-		t.Fatal(err)
-	}
+	f.replaceByOldCluster(t)
 	client := f.startClient(t)
 	defer func() {
 		ctx := context.WithoutCancel(t.Context())
@@ -117,7 +130,10 @@ func testAgentsUpgrade(t *testing.T, f *fixture, powerCut bool) {
 			f.waitSynced(t)
 			before = f.serverStartIDs(t)
 		}
-		if err := f.Install(t.Context(), node, current...); err != nil {
+		if i == 1 { // it does not run for a server without wsrep_notify_cmd
+			f.run(t, node, "systemctl", "stop", "holdfast-takeover.service")
+		}
+		if err := f.Install(t.Context(), node, f.options.Debs...); err != nil {
 			t.Fatal(err)
 		}
 		f.run(t, node, "sh", "-ec", `agent=/usr/lib/ocf/resource.d/holdfast/galera
@@ -125,6 +141,7 @@ func testAgentsUpgrade(t *testing.T, f *fixture, powerCut bool) {
 		f.waitHealthy(t, "db1")
 		f.checkServersNotRestarted(t, "after the upgrade of "+node, before)
 	}
+	f.waitOneWriter(t)
 	f.checkNoFailedActions(t)
 	// The new agents must be able to control the resources that the old ones have started.
 	holder, others := f.holder(t)
@@ -134,9 +151,10 @@ func testAgentsUpgrade(t *testing.T, f *fixture, powerCut bool) {
 	f.waitHealthy(t, others[0])
 }
 
-// testHoldfastUpgrade upgrades the packages of this project twice while chaos writes: from a package source,
-// with a reboot of one node, and from files, with the commands of the guide.
+// testHoldfastUpgrade upgrades the packages of this project twice while chaos writes: those of oldCommit from a package source,
+// with a reboot of one node, and then from files, with the commands of the guide.
 func testHoldfastUpgrade(t *testing.T, f *fixture) {
+	f.replaceByOldCluster(t)
 	f.client = f.startClient(t)
 	defer f.stopClient(t)
 	packages, nodes := []string{"holdfast-agents", "holdfast-cluster"}, lab.NodeNames()
@@ -173,6 +191,7 @@ func testHoldfastUpgrade(t *testing.T, f *fixture) {
 			t.Fatal(err)
 		}
 	})
+	f.finishUpgrade(t)
 	checkUpgrade("after the commands of the guide", func(holder string, others []string) {
 		for _, node := range append(others, holder) {
 			f.run(t, node, "env", "--chdir=/var/tmp/source", "sh", "-ec", findCommands(t, "upgrades.md", "./holdfast-*.deb"))
@@ -193,9 +212,9 @@ func testCrmbridgeUpgrade(t *testing.T, f *fixture) {
 		if err := f.Install(t.Context(), node, deb); err != nil {
 			t.Fatal(err)
 		}
-		// The installed program must run, and be connected. The versions have different words for this.
+		// The installed program must run, and be connected.
 		f.run(t, node, "sh", "-c", `until cmp -s $(command -v crmbridge) /proc/$(systemctl show -P MainPID $0)/exe &&
-			systemctl show -P StatusText $0 | grep -qE 'following everything|connected to all sources'; do sleep 0.2; done`, crmbridgeUnit)
+			systemctl show -P StatusText $0 | grep -q 'connected to all sources'; do sleep 0.2; done`, crmbridgeUnit)
 		holder, _ := f.holder(t)
 		begin := time.Now()
 		f.killServer(t, holder)
@@ -204,8 +223,8 @@ func testCrmbridgeUpgrade(t *testing.T, f *fixture) {
 		f.run(t, node, "pcs", "resource", "cleanup")
 		f.run(t, node, "crm_resource", "--wait", "--timeout", "120")
 	}
-	if len(records[0].Facts) > 0 || len(records[1].Facts) == 0 {
-		t.Errorf("only the new version has facts in its records, but these are the records: %+v", records)
+	if len(records[0].Facts) == 0 || len(records[1].Facts) == 0 {
+		t.Errorf("a record has no facts: %+v", records)
 	}
 	for _, r := range records {
 		t.Log(f.run(t, node, "crmbridge", "show", r.ID))
