@@ -11,10 +11,12 @@ import (
 	"path/filepath"
 )
 
-// limitsQuery returns the socket of the server if its global variables cut results short or forbid
-// statements. mariadb-backup then crashes or fails, and it has no option that sets up its session.
+// limitsQuery returns the socket of the server if its global variables cut results short, forbid
+// statements, or make them wait for a server that lags behind. mariadb-backup then crashes or fails, and it
+// has no option that sets up its session.
 const limitsQuery = `SELECT @@datadir, @@socket FROM DUAL WHERE @@GLOBAL.sql_select_limit < @@SESSION.sql_select_limit
-	OR @@GLOBAL.max_join_size < @@SESSION.max_join_size OR @@GLOBAL.tx_read_only OR @@GLOBAL.max_statement_time > 0;`
+	OR @@GLOBAL.max_join_size < @@SESSION.max_join_size OR @@GLOBAL.tx_read_only OR @@GLOBAL.max_statement_time > 0
+	OR @@GLOBAL.wsrep_sync_wait > 0;`
 
 // shieldFromLimits returns more options for mariadb-backup, which are valid until stop is called. If the server
 // has such limits, they lead through a proxy that begins each session with SessionSetup.
