@@ -33,9 +33,6 @@ const (
 	// applyTime is the time from a log message about a new state to the probe: the server applies the
 	// state after the message. It also limits the probes that forged messages can cause.
 	applyTime = 10 * time.Millisecond
-	// maxWait is the longest time for which an answer is held back. Load balancers need a longer
-	// timeout.
-	maxWait = 2 * time.Second
 	// maxBalancers is the number of simultaneous connections of load balancers, for each protocol.
 	// Others wait. An HAProxy on each application server needs two for the agent check.
 	maxBalancers = 256
@@ -51,7 +48,8 @@ type healthResponder struct {
 	node    *health.Node
 	answer  health.Answer
 	since   time.Time     // when answer was new
-	changed chan struct{} // closed when answer changes
+	moved   time.Time     // when the IP addresses of the node last changed
+	changed chan struct{} // closed when answer or the IP addresses change
 }
 
 // newHealthResponder returns the responder for the node with this name. Its method serve starts it.
@@ -72,8 +70,7 @@ func (h *healthResponder) update(change func(*health.Node)) {
 	isNew := answer != h.answer
 	if isNew {
 		h.answer, h.since = answer, time.Now()
-		close(h.changed)
-		h.changed = make(chan struct{})
+		h.wake()
 	}
 	h.mu.Unlock()
 	if isNew {
@@ -81,21 +78,24 @@ func (h *healthResponder) update(change func(*health.Node)) {
 	}
 }
 
-// wait returns the answer to a health check. If Answer.MayWait allows it, the answer is held back
-// until it changes, until maxWait has passed, or until ctx ends. So the load balancer receives a
-// change at once.
-func (h *healthResponder) wait(ctx context.Context) health.Answer {
+// wake ends the waits for a change. The caller must hold h.mu.
+func (h *healthResponder) wake() {
+	close(h.changed)
+	h.changed = make(chan struct{})
+}
+
+// wait is answerFor, but holds the answer back until it changes, until its Answer.Delay has passed, or
+// until ctx ends.
+func (h *healthResponder) wait(ctx context.Context, ip netip.Addr) health.Answer {
 	h.mu.Lock()
-	answer, age, changed := h.answer, time.Since(h.since), h.changed
+	age, changed := min(time.Since(h.since), time.Since(h.moved)), h.changed
 	h.mu.Unlock()
-	if answer.MayWait(age) {
-		select {
-		case <-changed:
-		case <-time.After(maxWait):
-		case <-ctx.Done():
-		}
+	select {
+	case <-changed:
+	case <-time.After(h.answerFor(ip).Delay(age, ip.IsValid())):
+	case <-ctx.Done():
 	}
-	return h.answerFor(netip.Addr{})
+	return h.answerFor(ip)
 }
 
 // answerFor returns the answer for clients that only the node with a floating IP may serve; with the
@@ -140,6 +140,9 @@ func addHealthChecks(ctx context.Context, h handler, o followOptions, log *slog.
 		return h, nil
 	}
 	responder := newHealthResponder(o.node, log)
+	if err := responder.followAddresses(ctx); err != nil {
+		return nil, err
+	}
 	if err := responder.serve(ctx, o.health, o.agentCheck); err != nil {
 		return nil, err
 	}
@@ -170,20 +173,29 @@ func (h *healthResponder) serve(ctx context.Context, httpAddress, agentAddress s
 
 // ServeHTTP answers like clustercheck: 200 if a load balancer should use this node, otherwise 503. At
 // /ADDRESS, the answer is 200 only on the node that has this floating IP.
+//
+// /agent/ADDRESS is the agent check for a floating IP. The port for agent checks cannot take an address: a
+// check without one sends nothing, so a request that arrives late would get the answer for all clients.
 func (h *healthResponder) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Connection", "close") // idle connections would count towards maxBalancers
 	var ip netip.Addr
-	if text := strings.TrimPrefix(r.URL.Path, "/"); text != "" {
+	text, isAgentCheck := strings.CutPrefix(strings.TrimPrefix(r.URL.Path, "/"), "agent/")
+	if text != "" || isAgentCheck {
 		var err error
 		if ip, err = netip.ParseAddr(text); err != nil {
-			http.Error(w, "use the path / or /ADDRESS, with a floating IP", http.StatusNotFound)
+			http.Error(w, "use the path /, /ADDRESS or /agent/ADDRESS, with a floating IP", http.StatusNotFound)
 			return
 		}
 	}
+	if isAgentCheck {
+		if conn, _, err := http.NewResponseController(w).Hijack(); err == nil { // otherwise HAProxy disconnected
+			h.answerAgentCheck(r.Context(), conn, ip)
+		}
+		return
+	}
 	answer := h.answerFor(ip)
 	if answer.State == health.Unknown {
-		h.wait(r.Context()) // this program has just started
-		answer = h.answerFor(ip)
+		answer = h.wait(r.Context(), ip) // this program has just started
 	}
 	if answer.State != health.Ready {
 		http.Error(w, answer.Reason, http.StatusServiceUnavailable)
@@ -197,7 +209,7 @@ func (h *healthResponder) serveAgentCheck(ctx context.Context, l net.Listener) {
 	for {
 		conn, err := l.Accept()
 		if err == nil {
-			go h.answerAgentCheck(ctx, conn)
+			go h.answerAgentCheck(ctx, conn, netip.Addr{})
 			continue
 		}
 		if ctx.Err() != nil {
@@ -212,10 +224,10 @@ func (h *healthResponder) serveAgentCheck(ctx context.Context, l net.Listener) {
 }
 
 // answerAgentCheck sends one line to HAProxy, or nothing if the answer is unknown: then HAProxy keeps
-// the state of the server.
-func (h *healthResponder) answerAgentCheck(ctx context.Context, conn net.Conn) {
+// the state of the server. ip is that of answerFor.
+func (h *healthResponder) answerAgentCheck(ctx context.Context, conn net.Conn, ip netip.Addr) {
 	defer conn.Close()
-	text := h.wait(ctx).AgentCheck()
+	text := h.wait(ctx, ip).AgentCheck()
 	if conn.SetWriteDeadline(time.Now().Add(probeTimeout)) == nil {
 		_, _ = io.WriteString(conn, text) // HAProxy disconnected
 	}

@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"holdfast/crmbridge/health"
@@ -23,7 +24,6 @@ func promoted() []incident.Event {
 	return []incident.Event{
 		{Kind: incident.ResourceKnown, Known: incident.ResourceInfo{Resource: "galera", Role: incident.RoleDatabase}},
 		{Kind: incident.ResourceRunning, Node: "db1", Known: incident.ResourceInfo{Resource: "galera", Role: incident.RolePromoted}},
-		{Kind: incident.AddressAdded, Node: "db1", Address: incident.Address{Prefix: "192.168.205.70/24"}},
 	}
 }
 
@@ -39,12 +39,13 @@ func handleEvents(t *testing.T, responder *healthResponder, events ...incident.E
 func TestHTTPHealthChecks(t *testing.T) {
 	responder := newHealthResponder("db1", slog.New(slog.DiscardHandler))
 	handleEvents(t, responder, promoted()...)
+	responder.setAddresses([]netip.Addr{netip.MustParseAddr("192.168.205.70")})
 	status := func(path string) int {
 		answer := httptest.NewRecorder()
 		responder.ServeHTTP(answer, httptest.NewRequest(http.MethodOptions, path, nil))
 		return answer.Code
 	}
-	for path, want := range map[string]int{"/": 200, "/192.168.205.70": 200, "/192.168.205.81": 503, "/metrics": 404} {
+	for path, want := range map[string]int{"/": 200, "/192.168.205.70": 200, "/192.168.205.81": 503, "/metrics": 404, "/agent/": 404} {
 		if got := status(path); got != want {
 			t.Errorf("%s: status %d, want %d", path, got, want)
 		}
@@ -56,7 +57,7 @@ func TestHTTPHealthChecks(t *testing.T) {
 }
 
 // TestAgentCheck: HAProxy receives a new answer at once. If the answer has not changed for a while, it is
-// held back until it changes, but at most for maxWait.
+// held back until it changes, but only for a moment.
 func TestAgentCheck(t *testing.T) {
 	responder := newHealthResponder("db1", slog.New(slog.DiscardHandler))
 	path := filepath.Join(t.TempDir(), "agent")
@@ -85,19 +86,73 @@ func TestAgentCheck(t *testing.T) {
 	responder.mu.Lock()
 	responder.since = time.Now().Add(-time.Hour)
 	responder.mu.Unlock()
-	waiting := connect()
-	select {
-	case got := <-waiting:
+	begin := time.Now()
+	if got := <-connect(); got != "up ready\n" || time.Since(begin) < responder.answerFor(netip.Addr{}).Delay(time.Hour, false) {
 		t.Errorf("an unchanged answer was not held back: %q", got)
-	case <-time.After(maxWait / 10):
 	}
 	handleEvents(t, responder, incident.Event{Kind: incident.UnitDied, Node: "db1", Unit: incident.Unit{Name: "mariadb.service"}})
-	if got := <-waiting; got != "down #the server is not running\n" {
+	if got := <-connect(); got != "down #the server is not running\n" {
 		t.Errorf("after a change: %q", got)
 	}
 	cancel()
 	for _, err := net.Dial("unix", path); err == nil && t.Context().Err() == nil; _, err = net.Dial("unix", path) {
 		time.Sleep(time.Millisecond) // the listener ends with the daemon
+	}
+}
+
+// TestChangeEndsTheWait: an answer that is held back is sent when it changes.
+func TestChangeEndsTheWait(t *testing.T) {
+	ip := netip.MustParseAddr("192.168.205.70")
+	for name, change := range map[string]func(*healthResponder){
+		"the address is removed": func(h *healthResponder) { h.setAddresses(nil) },
+		"the server hangs": func(h *healthResponder) {
+			h.update(func(n *health.Node) { n.Apply(incident.Event{Kind: incident.ServerHangs, Node: "db1"}) })
+		},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			responder := newHealthResponder("db1", slog.New(slog.DiscardHandler))
+			responder.setAddresses([]netip.Addr{ip})
+			time.Sleep(time.Hour)
+			begin := time.Now()
+			time.AfterFunc(time.Millisecond, func() { change(responder) })
+			if got := responder.wait(t.Context(), ip); got.State != health.Down || time.Since(begin) != time.Millisecond {
+				t.Errorf("%s: %+v after %v", name, got, time.Since(begin))
+			}
+		})
+	}
+}
+
+// TestAgentCheckForFloatingIP sends the request of the example configuration for HAProxy.
+func TestAgentCheckForFloatingIP(t *testing.T) {
+	responder := newHealthResponder("db1", slog.New(slog.DiscardHandler))
+	responder.setAddresses([]netip.Addr{netip.MustParseAddr("192.168.205.70")})
+	path := filepath.Join(t.TempDir(), "http")
+	if err := responder.serve(t.Context(), "unix:"+path, ""); err != nil {
+		t.Fatal(err)
+	}
+	for ip, want := range map[string]string{
+		"192.168.205.70": "up ready\n", "192.168.205.81": "down #the node does not have the address 192.168.205.81\n",
+	} {
+		conn, err := net.Dial("unix", path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		_, _ = io.WriteString(conn, "GET /agent/"+ip+" HTTP/1.0\r\n\r\n")
+		if got, err := io.ReadAll(conn); string(got) != want {
+			t.Errorf("%s: %q (%v), want %q", ip, got, err, want)
+		}
+		conn.Close()
+	}
+}
+
+// TestLoopbackAddressDoesNotCount: with lvs_support, the nodes that do not serve a floating IP have it there.
+func TestLoopbackAddressDoesNotCount(t *testing.T) {
+	responder := newHealthResponder("db1", slog.New(slog.DiscardHandler))
+	if err := responder.followAddresses(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	if got := responder.answerFor(netip.MustParseAddr("127.0.0.1")); got.State != health.Down {
+		t.Errorf("%+v", got)
 	}
 }
 

@@ -27,19 +27,36 @@ func TestHAProxyAcceptsTheExample(t *testing.T) {
 func TestFullServerKeepsItsClients(t *testing.T) {
 	t.Parallel()
 	const refusal = "\x17\x00\x00\x00\xff\x10\x04Too many connections" // error 1040
-	conn := connectThroughHAProxy(t, listen(t, 0, refusal), listen(t, 2*time.Second, "up ready\n"))
-	if err := conn.SetReadDeadline(time.Now().Add(time.Minute)); err != nil {
-		t.Fatal(err)
-	}
+	ready := listen(t, 100*time.Millisecond, "up ready\n")
+	dir := startHAProxy(t, listen(t, 0, refusal), listen(t, 0, "HTTP/1.0 200 OK\r\n\r\n"), ready)
+	var conn net.Conn
 	answer := make([]byte, len(refusal))
-	if _, err := io.ReadFull(conn, answer); err != nil {
-		t.Fatalf("HAProxy does not use the server: %v", err)
+	for begin := time.Now(); ; {
+		conn = connect(t, dir+"/writes")
+		if _, err := io.ReadFull(conn, answer); err == nil {
+			break
+		} else if time.Since(begin) > time.Minute {
+			t.Fatalf("HAProxy does not use the server: %v", err)
+		}
 	}
 	if err := conn.SetReadDeadline(time.Now().Add(5 * time.Second)); err != nil { // several checks
 		t.Fatal(err)
 	}
 	if _, err := conn.Read(answer); !errors.Is(err, os.ErrDeadlineExceeded) {
 		t.Errorf("HAProxy ended the connection: %v", err)
+	}
+}
+
+// TestNoClientBeforeAnAnswer: by default, HAProxy uses every server until a check has failed. Then a node without the
+// floating IP would get writes, and a server that is not promoted would get reads.
+func TestNoClientBeforeAnAnswer(t *testing.T) {
+	t.Parallel()
+	silent := listen(t, 0, "")
+	dir := startHAProxy(t, listen(t, 0, "greeting"), silent, silent)
+	for _, port := range []string{"writes", "reads"} {
+		if n, err := connect(t, dir+"/"+port).Read(make([]byte, 1)); n > 0 || errors.Is(err, os.ErrDeadlineExceeded) {
+			t.Errorf("%s: HAProxy did not refuse the client: %d bytes, %v", port, n, err)
+		}
 	}
 }
 
@@ -73,17 +90,18 @@ func listen(t *testing.T, delay time.Duration, text string) (port string) {
 	return port
 }
 
-// connectThroughHAProxy starts HAProxy with the example configuration, and returns a connection to its
-// port for writes. The ports are those of the server and of crmbridge, which are the same for all nodes.
-func connectThroughHAProxy(t *testing.T, serverPort, agentPort string) net.Conn {
+// startHAProxy starts HAProxy with the example configuration, and returns the directory with its sockets writes and
+// reads. The ports are those of the server and of the two checks of crmbridge, which are the same for all nodes.
+func startHAProxy(t *testing.T, serverPort, healthPort, agentPort string) (dir string) {
 	t.Helper()
-	dir := t.TempDir()
+	dir = t.TempDir()
 	example, err := os.ReadFile("../docs/haproxy.cfg")
 	if err != nil {
 		t.Fatal(err)
 	}
 	config := regexp.MustCompile(`192\.168\.205\.\d+:3306`).ReplaceAllString(string(example), "127.0.0.1:"+serverPort)
-	config = strings.NewReplacer("agent-port 9201", "agent-port "+agentPort,
+	config = strings.NewReplacer("agent-port 9200", "agent-port "+agentPort, "agent-port 9201", "agent-port "+agentPort,
+		"check port 9200", "check port "+healthPort,
 		"bind 127.0.0.1:3306", "bind unix@"+dir+"/writes", "bind 127.0.0.1:3307", "bind unix@"+dir+"/reads").Replace(config)
 	if err := os.WriteFile(dir+"/haproxy.cfg", []byte(config), 0o600); err != nil {
 		t.Fatal(err)
@@ -94,10 +112,19 @@ func connectThroughHAProxy(t *testing.T, serverPort, agentPort string) net.Conn 
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = cmd.Wait() }) // the end of the test's context killed it
-	for begin := time.Now(); ; time.Sleep(10 * time.Millisecond) {
-		conn, err := net.Dial("unix", dir+"/writes")
+	return dir
+}
+
+// connect returns a connection to a socket of HAProxy as soon as HAProxy listens. A read waits for at most a minute.
+func connect(t *testing.T, socket string) net.Conn {
+	t.Helper()
+	for begin := time.Now(); ; time.Sleep(time.Millisecond) {
+		conn, err := net.Dial("unix", socket)
 		if err == nil {
 			t.Cleanup(func() { conn.Close() })
+			if err := conn.SetReadDeadline(time.Now().Add(time.Minute)); err != nil {
+				t.Fatal(err)
+			}
 			return conn
 		}
 		if time.Since(begin) > time.Minute {

@@ -74,7 +74,7 @@ var allowedImports = map[string][]string{
 	"crmbridge": {
 		"internal/cli",
 		"crmbridge/backup", "crmbridge/observe", "crmbridge/incident", "crmbridge/journal", "crmbridge/report", "crmbridge/check", "crmbridge/sla",
-		"crmbridge/metrics", "crmbridge/health", "internal/atomicfile", "internal/slo",
+		"crmbridge/metrics", "crmbridge/health", "crmbridge/kernel", "internal/atomicfile", "internal/slo",
 	},
 	"crmbridge/observe": {
 		"crmbridge/incident", "crmbridge/journal", "cib",

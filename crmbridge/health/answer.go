@@ -34,12 +34,25 @@ func (a Answer) AgentCheck() string {
 	return ""
 }
 
-// settled is the age from which every load balancer has received an answer.
-const settled = 5 * time.Second
+const (
+	// settled is the age from which every load balancer has received an answer.
+	settled = time.Second
+	// startDelay is the time that this program gets to read the state of the node.
+	startDelay = 2 * time.Second
+	// pollDelay is short, because an HAProxy that has just started uses no node before its answer.
+	pollDelay = 200 * time.Millisecond
+)
 
-// MayWait reports whether an answer of this age can be held back until it changes. Others are sent at
-// once, because a load balancer uses every node if it has just started, or if it did not receive the
-// last change.
-func (a Answer) MayWait(age time.Duration) bool {
-	return a.State == Unknown || a.State == Ready && age >= settled
+// Delay returns for how long an answer of this age is held back, unless it changes. So a load balancer receives a
+// change at once, and need not ask all the time. A young answer is not held back, because a load balancer may have
+// missed the change between two checks. isFloatingIP is true for an answer of [Node.AnswerFor]. Otherwise, only Ready is
+// held back, because by default a load balancer uses every node when it starts.
+func (a Answer) Delay(age time.Duration, isFloatingIP bool) time.Duration {
+	switch {
+	case a.State == Unknown:
+		return startDelay
+	case age >= settled && (a.State == Ready || isFloatingIP):
+		return pollDelay
+	}
+	return 0
 }

@@ -1,7 +1,7 @@
 // Package health decides whether a load balancer may send clients to this node, from the events that
-// crmbridge records and from probes of the server.
+// crmbridge records, from probes of the server, and from the IP addresses of the node.
 //
 // A single slow answer never takes a node out of service: only an event, or several probes in a row
 // without an answer. Answers that end the connections of clients ([Down]) need evidence that the
-// server does not serve them.
+// server does not serve them, or that their floating IP is not on the node.
 package health

@@ -3,6 +3,7 @@ package health
 import (
 	"fmt"
 	"net/netip"
+	"slices"
 	"strings"
 
 	"holdfast/cib"
@@ -32,7 +33,7 @@ const ocfPromoted = 8
 // Node is the state of this node and its server, as events and probes report it. Create it with [New].
 type Node struct {
 	name      string
-	addresses map[netip.Addr]bool
+	addresses []netip.Addr
 
 	isStarted  bool // systemd reported that the server process runs
 	hasEnded   bool // the server process ended, and was not started again
@@ -63,40 +64,39 @@ type server struct {
 
 // New returns the state of a node before the first event. name is its name in the cluster.
 func New(name string) *Node {
-	return &Node{name: name, addresses: map[netip.Addr]bool{}, servers: map[string]server{}}
+	return &Node{name: name, servers: map[string]server{}}
 }
 
 // Answer returns what a load balancer should do with this node. Maintenance mode does not matter:
 // Pacemaker then leaves the server alone, and the state of the server still counts.
 func (n *Node) Answer() Answer {
-	a := n.answerAlone()
 	attribute, rank := n.drainReason(n.servers[n.name])
-	switch {
-	case a.State != Ready:
-		return a
+	switch failure := n.failure(); {
+	case failure != "":
+		return Answer{Down, failure}
+	case n.database == "":
+		return Answer{Unknown, "Pacemaker has not reported a galera resource yet"}
+	case !n.servers[n.name].isPromoted:
+		return Answer{Drain, "Pacemaker has not promoted the server"}
 	case n.isStandby:
 		return Answer{Drain, "the node is in standby"}
 	case n.hasBetterPeer(rank):
 		return Answer{Drain, "the node attribute " + attribute + " is set"}
 	}
-	return a
+	return Answer{State: Ready}
 }
 
-// answerAlone returns the answer for clients that no other node can serve.
-func (n *Node) answerAlone() Answer {
+// failure returns why the server cannot serve any client, or "".
+func (n *Node) failure() string {
 	switch {
 	case n.hasEnded:
-		return Answer{Down, "the server is not running"}
+		return "the server is not running"
 	case n.hangs || n.unanswered >= maxUnanswered:
-		return Answer{Down, "the server does not answer"}
+		return "the server does not answer"
 	case n.refuses:
-		return Answer{Down, "the server is not a synced member of the primary component"}
-	case n.database == "":
-		return Answer{Unknown, "Pacemaker has not reported a galera resource yet"}
-	case !n.servers[n.name].isPromoted:
-		return Answer{Drain, "Pacemaker has not promoted the server"}
+		return "the server is not a synced member of the primary component"
 	}
-	return Answer{State: Ready}
+	return ""
 }
 
 // drainReason returns the node attribute that sends the clients of a server to a better one, or "". The
@@ -127,14 +127,24 @@ func (n *Node) hasBetterPeer(rank int) bool {
 	return false
 }
 
-// AnswerFor returns the answer for clients that only the node with a floating IP may serve. A drained
-// node serves them until Pacemaker moves the floating IP.
+// AnswerFor returns the answer for clients that only the node with a floating IP may serve: Ready or Down. Pacemaker's
+// state does not matter. A start can succeed without the floating IP, a successor adds it before Pacemaker acts, and a
+// node that has lost Corosync keeps it.
 func (n *Node) AnswerFor(ip netip.Addr) Answer {
-	a := n.answerAlone()
-	if a.State == Ready && !n.addresses[ip.Unmap()] {
-		return Answer{Drain, fmt.Sprintf("the node does not have the address %s", ip)}
+	if !slices.Contains(n.addresses, ip.Unmap()) {
+		return Answer{Down, fmt.Sprintf("the node does not have the address %s", ip)}
 	}
-	return a
+	if failure := n.failure(); failure != "" {
+		return Answer{Down, failure}
+	}
+	return Answer{State: Ready}
+}
+
+// SetAddresses sets the IP addresses that the node has now, and reports whether they have changed.
+func (n *Node) SetAddresses(addresses []netip.Addr) bool {
+	isNew := !slices.Equal(n.addresses, addresses)
+	n.addresses = addresses
+	return isNew
 }
 
 // Probe is the result of a login to the server.
@@ -205,10 +215,6 @@ func (n *Node) Apply(e incident.Event) {
 		}
 	case incident.StandbySet, incident.StandbyCleared:
 		n.isStandby = e.Kind == incident.StandbySet
-	case incident.AddressAdded, incident.AddressRemoved:
-		if p, err := netip.ParsePrefix(e.Address.Prefix); err == nil {
-			n.addresses[p.Addr()] = e.Kind == incident.AddressAdded
-		}
 	default:
 	}
 }

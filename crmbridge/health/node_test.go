@@ -72,7 +72,7 @@ func newPromoted() *Node {
 
 // promote applies the events of the first CIB and of the addresses of db1.
 func promote(n *Node) {
-	event(incident.Event{Kind: incident.AddressAdded, Address: incident.Address{Prefix: vip + "/24"}})(n)
+	n.SetAddresses([]netip.Addr{netip.MustParseAddr(vip)})
 	n.Apply(incident.Event{Kind: incident.ResourceKnown, Known: incident.ResourceInfo{Resource: "galera", Role: incident.RoleDatabase}})
 	for _, node := range []string{"db1", "db2"} {
 		event(incident.Event{Kind: incident.ResourceRunning, Node: node, Known: incident.ResourceInfo{Resource: "galera", Role: incident.RolePromoted}})(n)
@@ -271,12 +271,30 @@ func TestFloatingIP(t *testing.T) {
 	if a := n.AnswerFor(netip.MustParseAddr("::ffff:" + vip)); a.State != Ready {
 		t.Errorf("with the address: %+v", a)
 	}
-	event(incident.Event{Kind: incident.AddressRemoved, Address: incident.Address{Prefix: vip + "/24"}})(n)
-	if a := n.AnswerFor(netip.MustParseAddr(vip)); a.State != Drain {
+	n.SetAddresses(nil)
+	if a := n.AnswerFor(netip.MustParseAddr(vip)); a.State != Down {
 		t.Errorf("without the address: %+v", a)
 	}
 	if a := n.Answer(); a.State != Ready {
 		t.Errorf("for all clients: %+v", a)
+	}
+}
+
+// TestFloatingIPWithoutPacemaker: only the address on the node and the state of the server count.
+func TestFloatingIPWithoutPacemaker(t *testing.T) {
+	ip, n := netip.MustParseAddr(vip), New("db1")
+	for _, s := range []step{
+		{"crmbridge has just started", func(*Node) {}, Down},
+		{"the node has the address, and no CIB", func(n *Node) { n.SetAddresses([]netip.Addr{ip}) }, Ready},
+		{"the server is promoted", promote, Ready},
+		{"its demotion begins", operation(incident.OperationBegun, "demote"), Ready},
+		{"it is non-primary", func(n *Node) { n.AddProbe(Refuses) }, Down},
+		{"it is primary again", func(n *Node) { n.AddProbe(Accepts) }, Ready},
+		{"it ends", unit(incident.UnitDied), Down},
+	} {
+		if s.do(n); n.AnswerFor(ip).State != s.want {
+			t.Errorf("%s: %+v, want %s", s.what, n.AnswerFor(ip), s.want)
+		}
 	}
 }
 
@@ -303,7 +321,7 @@ func TestDrainedNodeWithFloatingIP(t *testing.T) {
 func TestUnknown(t *testing.T) {
 	n := New("db1")
 	attribute("master-galera", "100")(n)
-	if a := n.Answer(); a.State != Unknown || a.AgentCheck() != "" || !a.MayWait(0) {
+	if a := n.Answer(); a.State != Unknown || a.AgentCheck() != "" || a.Delay(0, false) != startDelay {
 		t.Errorf("%+v", a)
 	}
 }
@@ -321,19 +339,22 @@ func TestStoppedServer(t *testing.T) {
 	}
 }
 
-func TestMayWait(t *testing.T) {
+func TestDelay(t *testing.T) {
 	for _, test := range []struct {
-		state State
-		age   time.Duration
-		want  bool
+		state        State
+		age          time.Duration
+		isFloatingIP bool
+		want         time.Duration
 	}{
-		{Ready, time.Minute, true},
-		{Ready, time.Second, false}, // HAProxy may not have received it
-		{Drain, time.Minute, false}, // a new HAProxy uses all nodes
-		{Down, time.Minute, false},
+		{Ready, time.Minute, false, pollDelay},
+		{Ready, settled / 2, false, 0}, // HAProxy may not have received it
+		{Drain, time.Minute, false, 0}, // a new HAProxy may use all nodes
+		{Down, time.Minute, false, 0},
+		{Down, time.Minute, true, pollDelay},
+		{Down, settled / 2, true, 0},
 	} {
-		if got := (Answer{State: test.state}).MayWait(test.age); got != test.want {
-			t.Errorf("%s for %v: may wait: %v", test.state, test.age, got)
+		if got := (Answer{State: test.state}).Delay(test.age, test.isFloatingIP); got != test.want {
+			t.Errorf("%+v: the delay is %v", test, got)
 		}
 	}
 }
