@@ -56,3 +56,19 @@ func TestReleasedLedger(t *testing.T) {
 		})
 	}
 }
+
+// TestReleasedLedgerOfRun reads the ledger of a real planned move.
+func TestReleasedLedgerOfRun(t *testing.T) {
+	text, err := os.ReadFile("testdata/released/6fc590d1/ledger.jsonl")
+	if err != nil {
+		t.Fatal(err)
+	}
+	l, name, err := Read(bytes.NewReader(text), "")
+	if err != nil {
+		t.Fatal(err)
+	}
+	want := Counts{Attempts: 78, Acknowledged: 73, Refused: 4, Indeterminate: 1}
+	if name != "20270105T165702Z-HLR5AGGU" || l.Counts() != want || l.incomplete {
+		t.Errorf("run %s has the counts %+v, is incomplete: %v", name, l.Counts(), l.incomplete)
+	}
+}

@@ -1,8 +1,12 @@
 package result
 
 import (
+	"bytes"
+	"compress/gzip"
 	"encoding/json"
+	"io"
 	"os"
+	"strings"
 	"testing"
 	"time"
 
@@ -83,5 +87,52 @@ func TestReleasedSummary(t *testing.T) {
 	}}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)
+	}
+}
+
+// TestReleasedRun: the results of a real run without application clients are stored again as they were.
+func TestReleasedRun(t *testing.T) {
+	const dir = "testdata/released/6fc590d1"
+	head, err := ReadHead(dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	checkStoredAs(t, dir+"/"+HeadFile, head)
+	repetitions, err := ReadRepetitions(dir, "*")
+	if err != nil || len(repetitions) != 1 {
+		t.Fatalf("%d repetitions, error %v", len(repetitions), err)
+	}
+	checkStoredAs(t, dir+"/repetitions/planned-move-1.json.gz", repetitions[0])
+	var summaries []Summary
+	readJSON(t, dir+"/summary.json", &summaries)
+	checkStoredAs(t, dir+"/summary.json", summaries)
+}
+
+// checkStoredAs fails the test unless value has the same JSON as a file.
+func checkStoredAs(t *testing.T, file string, value any) {
+	t.Helper()
+	var want, got any
+	readJSON(t, file, &want)
+	text, err := json.Marshal(value)
+	if err == nil {
+		err = json.Unmarshal(text, &got)
+	}
+	if diff := cmp.Diff(want, got); err != nil || diff != "" {
+		t.Errorf("%s: error %v (-want +got):\n%s", file, err, diff)
+	}
+}
+
+func readJSON(t *testing.T, file string, value any) {
+	t.Helper()
+	text, err := os.ReadFile(file)
+	var in io.Reader = bytes.NewReader(text)
+	if err == nil && strings.HasSuffix(file, ".gz") {
+		in, err = gzip.NewReader(in)
+	}
+	if err == nil {
+		err = json.NewDecoder(in).Decode(value)
+	}
+	if err != nil {
+		t.Fatal(err)
 	}
 }
