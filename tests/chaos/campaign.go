@@ -118,7 +118,7 @@ func newCampaign(opt options) (*campaign, error) {
 		Address: server, AddressName: mariadb.Host(opt.address), Resource: opt.resource, VerifyWait: opt.verifyWait,
 		Interval: opt.interval, Direct: opt.direct, Sample: opt.sample, ARP: opt.arp, Deadline: opt.timeout,
 		Threshold: opt.threshold, Before: opt.before, After: opt.after, Limit: opt.limit, Heal: opt.heal, MaxDuplicateAddress: opt.maxDuplicateAddress, OnAttempt: c.logAttempt,
-		Programs: opt.programs,
+		Programs: opt.programs, InsertsOnly: opt.insertsOnly,
 	}
 	if !opt.noVerify {
 		c.config.Verified = nodes

@@ -45,8 +45,8 @@ func (o *options) addFaultOptions(flags *pflag.FlagSet) {
 	flags.StringVar(&c.catalogueFile, "catalogue", "", "A `FILE` with your own faults, see YOUR OWN FAULTS in chaos(8).")
 	flags.StringVar(&o.resource, "address-resource", "vip", "The `ID` of the floating IP's resource in Pacemaker.")
 	flags.DurationVar(&o.direct, "direct", 50*time.Millisecond, "The `TIME` between two writes of a client that writes to a single node "+
-		"(direct and stale-arp), or of a program that you give with --client. An interruption of such a client counts only if it "+
-		"lasts two times this long.")
+		"(direct and stale-arp), of an application client, or of a program that you give with --client. An interruption of such a client "+
+		"counts only if it lasts two times this long.")
 	flags.DurationVar(&o.sample, "sample", 20*time.Millisecond, "The `TIME` between two queries of the Galera state of a node.")
 	flags.DurationVar(&o.arp, "arp", 10*time.Millisecond, "The `TIME` between two ARP requests for the floating IP.")
 	flags.DurationVar(&o.heal, "heal", defaultHeal, "The longest `TIME` that chaos waits after a fault until the cluster is healthy. It also "+

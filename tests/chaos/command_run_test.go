@@ -44,7 +44,8 @@ func TestRunCommand(t *testing.T) {
 		{"no interruption", fakeServer{}, []string{"--", "sh", "-c", "echo hit {node}"}, cli.ExitOK, "[OUTPUT]  hit db1\n"},
 		{"the command fails", fakeServer{}, []string{"--", "sh", "-c", "exit 7"}, exitNoStart, "the command failed, so the measurement is not valid: inject command: sh: exit status 7"},
 		{"too long", downWhile(down), []string{"--max-interruption", "500ms", "--", "sh", "-c", "touch $0; sleep 1; rm $0", down}, exitTooLong, "the allowed maximum is 500ms"},
-		{"never steady", downAfter(2), []string{"--limit", "2s", "--", "true"}, exitNoStart, "writes to 127.0.0.1 are still interrupted"},
+		{"never steady", downAfter(2), []string{"--inserts-only", "--limit", "2s", "--", "true"}, exitNoStart, "writes to 127.0.0.1 are still interrupted"},
+		{"the server cannot run the application clients", fakeServer{}, []string{"--", "true"}, cli.ExitOK, "not measured: The application clients completed no write"},
 		{"no fault, with --duration", fakeServer{}, []string{"--duration", "400ms"}, cli.ExitOK, "acknowledged writes lost: unknown (not verified: all nodes)"},
 	})
 }
@@ -86,7 +87,7 @@ func TestRunUntilSignal(t *testing.T) {
 func TestRunEndsInterrupted(t *testing.T) {
 	t.Parallel()
 	var stdout, stderr strings.Builder
-	status := runUntilFailure(t, &stdout, &stderr, "run", "--no-verify")
+	status := runUntilFailure(t, &stdout, &stderr, "run", "--no-verify", "--inserts-only")
 	if message := stderr.String(); status != cli.ExitFailed || !strings.Contains(message, "the service had not recovered after") || strings.Count(message, "\n") != 1 {
 		t.Errorf("status %d: %s\n%s", status, message, stdout.String())
 	}

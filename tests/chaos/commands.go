@@ -34,9 +34,9 @@ func (e environment) initCommand() *cobra.Command {
 	var o options
 	c := &cobra.Command{
 		Use:   "init [OPTION...]",
-		Short: "create the table \"writes\"",
-		Long: `Creates the database of the option --database, and in this database a table
-with the name "writes". The clients of chaos insert their rows into this table.
+		Short: "create the tables of chaos",
+		Long: `Creates the database of the option --database, and in this database the tables
+"writes", "counters" and "turns". The clients of chaos store their rows there.
 Run chaos init before the first chaos watch.`,
 		Example: "  chaos init --address 192.168.205.70 --password-file /etc/chaos.password",
 		RunE: func(c *cobra.Command, _ []string) error {

@@ -5,8 +5,7 @@ import (
 	"io"
 )
 
-// runInit runs "chaos init", which creates the database and the table "writes" if they do not
-// exist.
+// runInit runs "chaos init", which creates the database and the tables if they do not exist.
 func runInit(opt options, stdout io.Writer, stop stopSignals) error {
 	server, err := opt.server(opt.address)
 	if err != nil {

@@ -42,6 +42,7 @@ type options struct {
 	duration        time.Duration
 	maxInterruption time.Duration
 	noVerify        bool
+	insertsOnly     bool
 	faults          []string // names of faults, or
 	command         []string // a command that causes a fault
 	clientValues    []string // of --client
@@ -78,6 +79,8 @@ func (o *options) addRunOptions(flags *pflag.FlagSet) {
 	flags.BoolVar(&o.noVerify, "no-verify", false, "Do not compare the rows of the nodes with the acknowledged writes. Then chaos cannot "+
 		"detect lost writes. You cannot combine --no-verify with --target, or with more than one repetition: a node may still be down "+
 		"when chaos injects the next fault.")
+	flags.BoolVar(&o.insertsOnly, "inserts-only", false, "Do not run the application clients, see APPLICATION CLIENTS in chaos(8). Then chaos "+
+		"cannot detect old reads, late writes, and two holders of a lock.")
 	flags.StringArrayVar(&o.clientValues, "client", nil, "A program that writes through the floating IP beside the other clients, as "+
 		"`NAME=COMMAND`: see CLIENTS in chaos(8). May be repeated.")
 	o.addFaultOptions(flags)
@@ -152,7 +155,7 @@ func (o *options) addAddressOption(flags *pflag.FlagSet) {
 func (o *options) addLoginOptions(flags *pflag.FlagSet) {
 	flags.StringVar(&o.user, "user", "chaos", "The `NAME` of the database user. For all commands except chaos watch, this user needs all "+
 		"privileges on the database.")
-	flags.StringVar(&o.database, "database", "chaos", "The `NAME` of the database in which chaos has its table \"writes\".")
+	flags.StringVar(&o.database, "database", "chaos", "The `NAME` of the database in which chaos has its tables.")
 	flags.StringVar(&o.passwordFile, "password-file", "", "A `FILE` with the password of the database user in its first line. Without this "+
 		"option, chaos uses the password in the environment variable CHAOS_PASSWORD.")
 	flags.BoolVar(&o.tls, "tls", false, "Encrypt the connections to the servers. Use this option if the servers, or the database user, require "+

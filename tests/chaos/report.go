@@ -106,6 +106,9 @@ func formatFault(f result.Fault) string {
 	if writer, found := sla.Writer(f); found {
 		out.WriteString(formatGaps(writer) + formatErrors(writer))
 	}
+	if f.Application != nil {
+		fmt.Fprintf(&out, "  application clients: %s\n", f.Application)
+	}
 	for _, d := range f.DuplicateAddresses {
 		fmt.Fprintf(&out, "  floating IP on two nodes for %.1f ms, from %+.2f s: %s\n", d.To-d.From, d.From.Duration().Seconds(), strings.Join(d.Nodes, " and "))
 	}

@@ -94,11 +94,11 @@ func (f fakeServer) handle(conn net.Conn, rows *storedRows) {
 		switch {
 		case !ok || command == "\x01": // COM_QUIT
 			return
-		case strings.Contains(command, "RETURNING"):
+		case strings.Contains(command, "RETURNING node"):
 			rows.insert(command)
 			sendTable(conn, 1, "db1")
-		case strings.HasPrefix(command, "\x03SELECT @@hostname"):
-			sendTable(conn, 1, "db1")
+		case strings.HasPrefix(command, "\x03SHOW GLOBAL VARIABLES"):
+			sendTable(conn, 2, "hostname", "db1")
 		case strings.HasPrefix(command, "\x03SHOW GLOBAL STATUS"):
 			sendTable(conn, 2, "wsrep_ready", "ON", "wsrep_cluster_status", "Primary", "wsrep_local_state_comment", "Synced")
 		case strings.HasPrefix(command, "\x03SELECT id"):

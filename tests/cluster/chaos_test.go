@@ -37,6 +37,8 @@ func testChaos(t *testing.T) {
 		{"row on only one node", testRowOnOneNode},
 		{"row of a refused write", testResurrectedRow},
 		{"floating IP on two nodes", testDuplicateAddress},
+		{"old read", testOldRead},
+		{"two nodes serve the floating IP", testTwoNodesServe},
 		{"second primary component", testSecondPrimary},
 	} {
 		// Run the other tests even after a failure: chaos itself checks that the cluster is
@@ -199,6 +201,20 @@ func testResurrectedRow(t *testing.T, f *fixture, c chaosDir) {
 // testDuplicateAddress adds the floating IP on a second node for a second.
 func testDuplicateAddress(t *testing.T, f *fixture, c chaosDir) {
 	c.runCustomFault(t, f, "duplicate-the-address", "other", `ip address add {address}/24 dev host0; sleep 1; ip address delete {address}/24 dev host0`).checkViolations(t, "duplicate-address")
+}
+
+// testOldRead sets the counter of the application clients back.
+func testOldRead(t *testing.T, f *fixture, c chaosDir) {
+	c.runCustomFault(t, f, "set-the-counter-back", "holder",
+		`mariadb chaos -e "`+selectRun+`UPDATE counters SET value = 0 WHERE run = @run AND id = 0"`).checkViolations(t, "old-read")
+}
+
+// testTwoNodesServe adds and announces the floating IP on a second node. The holder keeps it, with the slow statements and
+// the clients with an old ARP entry.
+func testTwoNodesServe(t *testing.T, f *fixture, c chaosDir) {
+	c.runCustomFault(t, f, "serve-twice", "other", `ip address add {address}/24 dev host0
+		arping -U -c 10 -I host0 {address}
+		ip address delete {address}/24 dev host0`).checkViolations(t, "late-write", "two-lock-holders")
 }
 
 // testSecondPrimary drops the Galera traffic of a node, which does not fence the node, and

@@ -86,7 +86,7 @@ func newExtraClients(c Config) []Client {
 			Do: func(ctx context.Context, _ string, _ uint64) mariadb.Outcome { return reader.Read(ctx) }},
 	}
 	for _, n := range c.Nodes {
-		session := n.Server.Session()
+		session := n.Server.DirectSession()
 		clients = append(clients, Client{Kind: Direct, Node: n.Name, Interval: c.Direct, Do: session.Write, Close: session.Close})
 	}
 	if c.StaleARP != nil {

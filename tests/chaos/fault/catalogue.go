@@ -7,7 +7,7 @@ import (
 )
 
 // Catalogue returns all faults.
-func Catalogue() []Fault { return slices.Concat(SingleFaults(), multiNode()) }
+func Catalogue() []Fault { return slices.Concat(SingleFaults(), multiNode(), combined()) }
 
 // SingleFaults returns the faults that affect one node at a time, and the planned moves. The cluster
 // must keep serving clients.
@@ -228,26 +228,30 @@ func waitSettled(limit time.Duration) string {
 		"echo 'Pacemaker still had pending actions after %.0f s (crm_resource --wait)' >&2; exit $rc; }", limit.Seconds(), limit.Seconds())
 }
 
+// The commands of an administrator. A change is in the CIB when its command returns.
+const (
+	thenPrintTime = "; " + PrintTime
+	enterStandby  = "crm_attribute --node {node} --name standby --update on" + thenPrintTime
+	leaveStandby  = "crm_attribute --node {node} --name standby --delete"
+	moveAddress   = "crm_resource --move --resource {resource} --node {other}" + thenPrintTime
+	clearMove     = "crm_resource --clear --resource {resource}"
+)
+
 // planned returns the interruptions that an administrator causes.
 func planned() []Fault {
-	// The change is in the CIB when the command returns.
-	const thenPrintTime = "; " + PrintTime
-	standby := scriptStep(Holder, "crm_attribute --node {node} --name standby --update on"+thenPrintTime)
-	unstandby := scriptStep(Holder, "crm_attribute --node {node} --name standby --delete")
 	settled := waitSettled(SettleLimit)
 	return []Fault{
 		{Name: "planned-move", Description: "An administrator moves the floating IP to another node.",
 			Expected: "The floating IP moves at once. Writes fail only briefly." + noLoss,
-			Inject:   []Step{scriptStep(Holder, "crm_resource --move --resource {resource} --node {other}"+thenPrintTime)},
-			Undo:     []Step{scriptStep(Holder, "crm_resource --clear --resource {resource}")}},
+			Inject:   []Step{scriptStep(Holder, moveAddress)},
+			Undo:     []Step{scriptStep(Holder, clearMove)}},
 		{Name: "standby", Description: "An administrator puts the node with the floating IP into standby.",
 			Expected: "The floating IP moves and the server is stopped. The server rejoins when the standby ends." + noLoss,
-			Inject:   []Step{standby}, Undo: []Step{unstandby}, Hold: 8 * time.Second},
+			Inject:   []Step{scriptStep(Holder, enterStandby)}, Undo: []Step{scriptStep(Holder, leaveStandby)}, Hold: 8 * time.Second},
 		{Name: "rolling-restart", Description: "An administrator restarts the server on one node after another, last on the node with the floating IP.",
 			Expected: "The floating IP moves once. Writes fail only briefly." + noLoss,
-			Inject: []Step{{Verb: Script, On: InTurn, Script: "crm_attribute --node {node} --name standby --update on" + thenPrintTime + settled +
-				"; crm_attribute --node {node} --name standby --delete; " + settled}},
-			Undo: []Step{{Verb: Script, On: Each, Script: "crm_attribute --node {node} --name standby --delete"}}},
+			Inject:   []Step{{Verb: Script, On: InTurn, Script: enterStandby + settled + "; " + leaveStandby + "; " + settled}},
+			Undo:     []Step{{Verb: Script, On: Each, Script: leaveStandby}}},
 	}
 }
 

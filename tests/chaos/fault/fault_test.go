@@ -74,6 +74,7 @@ func TestLastingFaultsHaveUndo(t *testing.T) {
 	}
 	lasting := map[string]string{
 		"kill -STOP": "kill -CONT", "nft add": "nft delete", "--update on": "--delete", "--move": "--clear", "systemd-run": "systemctl stop",
+		"--ban": "--clear", "wsrep_reject_queries=ALL": "wsrep_reject_queries=NONE",
 	}
 	for _, f := range fault.Catalogue() {
 		b, err := fault.Bind(f, cluster(), 0)

@@ -19,6 +19,9 @@ const (
 	TwoPrimaries     = "two-primaries"     // two primary components at the same time
 	MinorityAck      = "minority-ack"      // a node outside the primary component acknowledged a write
 	DuplicateAddress = "duplicate-address" // two nodes had the address and acknowledged writes, or had it too long
+	OldRead          = "old-read"          // a read lacks a write that was acknowledged before
+	LateWrite        = "late-write"        // a write took effect after a later one that another node acknowledged
+	TwoLockHolders   = "two-lock-holders"  // two transactions held the same row lock, and both committed
 )
 
 // Observed is the input for [CheckCluster].

@@ -180,6 +180,9 @@ func formatDetails(f result.Fault) string {
 		fmt.Fprintf(&out, "duplicate address: up to %s\n", duplicate.Duration().Round(time.Millisecond))
 	}
 	fmt.Fprintf(&out, "acknowledged: %d, lost: %d, indeterminate: %d\n", f.Acked, f.Lost, f.Indeterminate)
+	if f.Application != nil {
+		fmt.Fprintf(&out, "application clients: %s\n", f.Application)
+	}
 	for _, m := range f.Marks {
 		fmt.Fprintf(&out, "%+10.0f ms  %s %s\n", float64(m.At), m.Name, m.Node)
 	}

@@ -100,7 +100,7 @@ func (s *Server) WithControl(control func(network, address string, conn syscall.
 	return New(c)
 }
 
-// CreateTable creates the database and the table "writes" if they do not exist.
+// CreateTable creates the database and the tables of chaos if they do not exist.
 func (s *Server) CreateTable(ctx context.Context) error {
 	db := sql.OpenDB(s.connector)
 	defer db.Close()
@@ -115,9 +115,11 @@ func (s *Server) CreateTable(ctx context.Context) error {
 			written TIMESTAMP(6) NOT NULL DEFAULT CURRENT_TIMESTAMP(6),
 			PRIMARY KEY (run, id)
 		) ENGINE=InnoDB`,
+		s.createEffects(Counters, "run, id"),
+		s.createEffects(Turns, "run, value, id"), // each turn reads the highest value
 	} {
 		if _, err := db.ExecContext(ctx, statement); err != nil {
-			return fmt.Errorf("create %s on %s: %w", s.table, s.address, err)
+			return fmt.Errorf("create the tables of %s on %s: %w", quote(s.database), s.address, err)
 		}
 	}
 	return nil

@@ -15,14 +15,19 @@ const Busy Class = "connection busy"
 // Concurrent calls wait for each other.
 type Session struct {
 	server *Server
+	setup  []string // statements for each new connection
 	lock   chan struct{}
 	conn   driver.Conn // nil before the first use and after an error; guarded by lock
 }
 
-// Session returns a session, which connects at the first call.
-func (s *Server) Session() *Session {
-	return &Session{server: s, lock: make(chan struct{}, 1)}
+// Session returns a session, which connects at the first call. Each new connection first runs the statements of setup.
+func (s *Server) Session(setup ...string) *Session {
+	return &Session{server: s, setup: setup, lock: make(chan struct{}, 1)}
 }
+
+// DirectSession returns a session for a node's own address. It turns causal reads off, which a node without the floating IP
+// has by default: they would hide a node that accepts writes outside the primary component.
+func (s *Server) DirectSession() *Session { return s.Session("SET SESSION wsrep_sync_wait=0") }
 
 // Write inserts one row like [Server.Write], but over the persistent connection.
 func (s *Session) Write(ctx context.Context, run string, id uint64) Outcome {
@@ -58,11 +63,10 @@ func (s *Session) do(ctx context.Context, statement func(driver.Conn) (string, e
 		return Outcome{Verdict: ledger.Refused, Class: Busy, Err: ctx.Err()}
 	}
 	if s.conn == nil {
-		conn, err := s.server.connector.Connect(ctx)
-		if err != nil {
+		if err := s.connect(ctx); err != nil {
+			s.disconnect()
 			return Outcome{Verdict: ledger.Refused, Class: classifyConnect(err), Err: err}
 		}
-		s.conn = conn
 	}
 	node, err := statement(s.conn)
 	if err == nil {
@@ -76,6 +80,20 @@ func (s *Session) do(ctx context.Context, statement func(driver.Conn) (string, e
 	// Disconnect also after an error of the server: the next connection may reach a better node.
 	s.disconnect()
 	return Outcome{Verdict: verdict, Class: class, Err: err}
+}
+
+func (s *Session) connect(ctx context.Context) error {
+	conn, err := s.server.connector.Connect(ctx)
+	if err != nil {
+		return err
+	}
+	s.conn = conn
+	for _, statement := range s.setup {
+		if err := execute(ctx, conn, statement); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func (s *Session) disconnect() {

@@ -50,6 +50,16 @@ func (s *Server) View(ctx context.Context) (View, error) {
 // View reads the view. If the server does not answer, it returns the error and its class, and the
 // next call opens a new connection.
 func (o *Observer) View(ctx context.Context) (View, Class, error) {
+	wasConnected := o.conn != nil
+	view, class, err := o.readView(ctx)
+	if err != nil && wasConnected && ctx.Err() == nil { // a healthy node kills its sessions when the floating IP leaves
+		return o.readView(ctx)
+	}
+	return view, class, err
+}
+
+// readView is one attempt of [Observer.View].
+func (o *Observer) readView(ctx context.Context) (View, Class, error) {
 	if o.conn == nil {
 		conn, err := o.server.connector.Connect(ctx)
 		if err != nil {
@@ -69,13 +79,15 @@ func (o *Observer) View(ctx context.Context) (View, Class, error) {
 // query reads the hostname, unless it is known, and the view.
 func (o *Observer) query(ctx context.Context) (View, error) {
 	if o.hostname == "" {
-		hostname, err := queryValue(ctx, o.conn, "SELECT @@hostname")
+		// Unlike SELECT, SHOW makes no causal read with wsrep_sync_wait=7, and works on a non-primary node.
+		values, err := queryVariables(ctx, o.conn, "SHOW GLOBAL VARIABLES LIKE 'hostname'")
 		if err != nil {
 			return View{}, err
 		}
-		o.hostname = hostname
+		o.hostname = values["hostname"]
 	}
-	view, err := queryView(ctx, o.conn)
+	values, err := queryVariables(ctx, o.conn, viewQuery)
+	view := parseView(values)
 	view.Hostname = o.hostname
 	return view, err
 }
@@ -88,25 +100,25 @@ func (o *Observer) Close() {
 	}
 }
 
-// queryView reads the Galera status variables of the server.
-func queryView(ctx context.Context, conn driver.Conn) (View, error) {
+// queryVariables returns the names and values that a SHOW statement lists.
+func queryVariables(ctx context.Context, conn driver.Conn, statement string) (map[string]string, error) {
 	queryer, ok := conn.(driver.QueryerContext)
 	if !ok {
-		return View{}, errNoQueries
+		return nil, errNoQueries
 	}
-	rows, err := queryer.QueryContext(ctx, viewQuery, nil)
+	rows, err := queryer.QueryContext(ctx, statement, nil)
 	if err != nil {
-		return View{}, err
+		return nil, err
 	}
 	values := map[string]string{}
 	row := make([]driver.Value, 2)
 	for {
 		err := rows.Next(row)
 		if errors.Is(err, io.EOF) {
-			return parseView(values), rows.Close()
+			return values, rows.Close()
 		}
 		if err != nil {
-			return View{}, errors.Join(err, rows.Close())
+			return nil, errors.Join(err, rows.Close())
 		}
 		values[stringOf(row[0])] = stringOf(row[1])
 	}

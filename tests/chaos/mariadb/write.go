@@ -15,6 +15,7 @@ import (
 type Outcome struct {
 	Verdict ledger.Verdict
 	Node    string // @@hostname of the node; empty unless acknowledged
+	Value   uint64 // of the counter or the turn, if such an operation is acknowledged
 	Class   Class  // class of the error; empty if acknowledged
 	Err     error  // nil if acknowledged
 }
@@ -51,16 +52,30 @@ func queryValue(ctx context.Context, conn driver.Conn, statement string, args ..
 	if !ok {
 		return "", errNoQueries
 	}
-	named := make([]driver.NamedValue, len(args))
-	for i, arg := range args {
-		named[i] = driver.NamedValue{Ordinal: i + 1, Value: arg}
-	}
-	rows, err := queryer.QueryContext(ctx, statement, named)
+	rows, err := queryer.QueryContext(ctx, statement, numberArguments(args))
 	if err != nil {
 		return "", err
 	}
 	node, err := lastValue(rows)
 	return node, errors.Join(err, rows.Close())
+}
+
+// execute runs a statement without a result.
+func execute(ctx context.Context, conn driver.Conn, statement string, args ...driver.Value) error {
+	execer, ok := conn.(driver.ExecerContext)
+	if !ok {
+		return errNoQueries
+	}
+	_, err := execer.ExecContext(ctx, statement, numberArguments(args))
+	return err
+}
+
+func numberArguments(args []driver.Value) []driver.NamedValue {
+	named := make([]driver.NamedValue, len(args))
+	for i, arg := range args {
+		named[i] = driver.NamedValue{Ordinal: i + 1, Value: arg}
+	}
+	return named
 }
 
 // lastValue reads a result with one column. It must read up to the end: the server sends the row before the commit,

@@ -22,6 +22,7 @@ type Config struct {
 	Interval            time.Duration  // of the clients of the floating IP
 	Direct              time.Duration  // interval of the clients of a single node, and of Programs
 	Programs            []client.Program
+	InsertsOnly         bool          // do not run the clients of package application
 	Sample              time.Duration // between two samples of a node
 	ARP                 time.Duration // between two ARP requests
 	Deadline            time.Duration // of an attempt

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"holdfast/tests/chaos/application"
 	"holdfast/tests/chaos/client"
 	"holdfast/tests/chaos/ledger"
 	"holdfast/tests/chaos/outage"
@@ -24,6 +25,7 @@ type observation struct {
 	run             string
 	origin          time.Time
 	clients         []client.Client
+	application     *application.Clients // nil with Config.InsertsOnly
 	stop            context.CancelFunc
 	workers         sync.WaitGroup
 	arp             *sample.ARP // nil after arpErr
@@ -77,6 +79,9 @@ func startObservation(ctx context.Context, c Config, run string, programs []clie
 		}
 		o.config.Ledger(ledger.Record{Run: run, Verdict: ledger.Ended, At: time.Now()})
 	})
+	if !c.InsertsOnly {
+		o.startApplication(ctx)
+	}
 	if len(c.Nodes) > 0 {
 		o.watchNodes(ctx)
 		o.watchAddress(ctx)

@@ -80,6 +80,7 @@ func RunRepetition(ctx, immediate context.Context, c Config, undoLog UndoLog, r 
 	rows := compareRows(immediate, c, r.Run, &o.writes)
 	err = errors.Join(err, o.config.WriteError())
 	f := o.evaluate(r, bound, t, rows)
+	o.addApplication(immediate, &f, rows, t.injected)
 	if f.Error != "" {
 		// A node that was not verified may still be down. Another fault could cost the quorum.
 		err = errors.Join(err, errors.New(f.Error))

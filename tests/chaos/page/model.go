@@ -47,6 +47,7 @@ type repetitionModel struct {
 	Marks       []markModel
 	Violations  []markModel
 	DuplicateIP []string
+	Application *result.Application
 	Clients     []clientRow
 	Unmeasured  []string
 }
@@ -153,6 +154,7 @@ func newRepetition(run result.Run, f result.Fault, resolution raster, id string)
 		Marks:       markModels(f.Marks, nil),
 		Violations:  violationModels(f.Violations),
 		DuplicateIP: formatDuplicateAddresses(f),
+		Application: f.Application,
 		Unmeasured:  f.Unmeasured,
 	}
 	if len(f.Targets) > 0 {

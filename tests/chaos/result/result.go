@@ -1,6 +1,9 @@
 package result
 
-import "time"
+import (
+	"fmt"
+	"time"
+)
 
 // Run has the results of chaos run or chaos watch.
 type Run struct {
@@ -53,6 +56,7 @@ type Fault struct {
 	Acked              int                `json:"acked"` // writes of all clients
 	Lost               int                `json:"lost"`
 	Indeterminate      int                `json:"indeterminate"`
+	Application        *Application       `json:"application,omitempty"` // nil if these clients did not run
 	// Unhealthy is true if the cluster was not healthy again in time.
 	Unhealthy bool `json:"unhealthy,omitempty"`
 	// Unverified has the nodes whose rows were not compared with the acknowledged writes. They may lack more than Lost.
@@ -63,6 +67,23 @@ type Fault struct {
 	Error string `json:"error,omitempty"`
 	// Stopped is true if a signal ended the repetition. Then an open interruption is not a breach.
 	Stopped bool `json:"stopped,omitempty"`
+}
+
+// Application has the counts of the clients that raise and read a counter, and take turns with a row lock.
+type Application struct {
+	Writes int `json:"writes"` // that took effect
+	Reads  int `json:"reads"`  // that were answered
+	Turns  int `json:"turns"`  // that were committed
+	// LateWrites had an unknown result, and took effect after later writes on the same node. This is no violation.
+	LateWrites int `json:"late_writes"`
+	// WakingReads were old, and a paused holder answered them as it woke up. This is no violation.
+	WakingReads int `json:"waking_reads"`
+}
+
+// String returns the counts for a report.
+func (a Application) String() string {
+	return fmt.Sprintf("%d writes, %d reads, %d turns with the lock; allowed: %d late writes on the same node, %d old reads of a waking node",
+		a.Writes, a.Reads, a.Turns, a.LateWrites, a.WakingReads)
 }
 
 // NotInjected is a repetition whose fault was not injected.
@@ -168,7 +189,7 @@ type Span struct {
 
 // Violation is a violation of data consistency or of the address. See chaos(8), section VIOLATIONS.
 type Violation struct {
-	Kind   string       `json:"kind"` // lost, one-node-only, resurrected, minority-ack, two-primaries, duplicate-address, divergent
+	Kind   string       `json:"kind"` // a constant of package judge
 	Node   string       `json:"node,omitempty"`
 	At     Milliseconds `json:"at"`
 	Detail string       `json:"detail"`

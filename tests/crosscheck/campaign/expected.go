@@ -97,10 +97,21 @@ func expectations() map[string]expectation {
 		"planned-move": {
 			causes: causes{incident.ResourceMoved}, otherCauses: causes{incident.ConstraintLifted}, planned: true, anyNode: true,
 		},
-		"standby":            standby,
-		"rolling-restart":    standby,
-		"second-fault":       serverDied,
-		"all-databases-kill": serverDied,
+		"queries-rejected": {causes: causes{incident.DatabaseUnfit}, tolerance: fitnessTolerance},
+		// A fault in several steps takes effect with the first one.
+		"move-to-lagging-node": {
+			causes: causes{incident.DatabaseUnfit}, otherCauses: causes{incident.ResourceMoved, incident.ConstraintLifted},
+			onlyClientsNotice: true, tolerance: fitnessTolerance,
+		},
+		"lagging-successor": {
+			causes: standby.causes, planned: true,
+			otherCauses: causes{incident.StandbyOver, incident.DatabaseUnfit, incident.ResourceMoved, incident.ConstraintLifted},
+		},
+		"corosync-hang-unfenced": servesUntilFenced,
+		"standby":                standby,
+		"rolling-restart":        standby,
+		"second-fault":           serverDied,
+		"all-databases-kill":     serverDied,
 		"two-nodes-power-cut": {
 			causes: causes{incident.QuorumLoss, incident.NodeLost}, otherCauses: causes{incident.NodeReturned},
 			targetsLost: true, anyNode: true, interruptsAtOnce: true,
