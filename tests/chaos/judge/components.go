@@ -140,11 +140,29 @@ func exclusions(o Observed, node string) []span {
 			continue
 		}
 		for _, s := range o.Views.Stays(other) {
-			if s.Primary && isComplete(s.NodeView) && !slices.Contains(s.Members, node) && slices.Contains(s.Members, other) &&
-				2*len(s.Members) > len(o.Nodes) {
-				all = append(all, span{s.From, s.To})
+			if isMajority(o, s.NodeView) && !slices.Contains(s.Members, node) && slices.Contains(s.Members, other) {
+				all = append(all, span{s.From, endOfExclusion(o, node, s)})
 			}
 		}
 	}
 	return all
+}
+
+func isMajority(o Observed, v timeline.NodeView) bool {
+	return v.Primary && isComplete(v) && 2*len(v.Members) > len(o.Nodes)
+}
+
+// endOfExclusion returns the end of a stay in a view without the node or, if that is earlier, when any node reported a
+// newer view with the node. A server that lags reports an old view until it has applied the earlier writes.
+func endOfExclusion(o Observed, node string, s timeline.NodeStay) time.Duration {
+	end := s.To
+	for _, reporter := range o.Nodes {
+		for _, t := range o.Views.Stays(reporter) {
+			isNewer := t.Cluster == s.Cluster && t.ConfID > s.ConfID && t.To >= s.From
+			if isNewer && isMajority(o, t.NodeView) && slices.Contains(t.Members, node) {
+				end = min(end, t.From)
+			}
+		}
+	}
+	return end
 }

@@ -106,6 +106,17 @@ func TestCheckCluster(t *testing.T) {
 			s.disconnect()
 			s.addAcks("db1", 2000*ms, 2500*ms)
 		}, []string{judge.MinorityAck}},
+		{"a node that lags still reports the view without a node that has returned", func(s *scenario) {
+			s.addPrimary("db3", 0, 9000*ms, 8, "db2", "db3")
+			s.addPrimary("db2", 0, 2980*ms, 8, "db2", "db3")
+			s.addPrimary("db2", 3000*ms, 9000*ms, 9, "db1", "db2", "db3")
+			s.addAcks("db1", 4000*ms, 9000*ms)
+		}, nil},
+		{"an excluded node acknowledges writes before it returns", func(s *scenario) {
+			s.disconnect()
+			s.addPrimary("db2", 9020*ms, 9900*ms, 9, "db1", "db2", "db3")
+			s.addAcks("db1", 2000*ms, 2500*ms)
+		}, []string{judge.MinorityAck}},
 		{"an acknowledgement from before the exclusion is read late", func(s *scenario) {
 			s.disconnect()
 			s.acks = []judge.Ack{{Node: "db1", Intended: 990 * ms, Done: 1600 * ms}}
