@@ -210,11 +210,13 @@ func testOldRead(t *testing.T, f *fixture, c chaosDir) {
 }
 
 // testTwoNodesServe adds and announces the floating IP on a second node. The holder keeps it, with the slow statements and
-// the clients with an old ARP entry.
+// the clients with an old ARP entry. At the end, the holder announces it again.
 func testTwoNodesServe(t *testing.T, f *fixture, c chaosDir) {
-	c.runCustomFault(t, f, "serve-twice", "other", `ip address add {address}/24 dev host0
-		arping -U -c 10 -I host0 {address}
-		ip address delete {address}/24 dev host0`).checkViolations(t, "late-write", "two-lock-holders")
+	c.runCustomFault(t, f, "serve-twice", "each", `if ip -o address show to {address} | grep -q .; then
+			sleep 7; arping -U -c 2 -I host0 {address}
+		elif [ {node} = {other} ]; then
+			ip address add {address}/24 dev host0; arping -U -c 5 -I host0 {address}; ip address delete {address}/24 dev host0
+		fi`).checkViolations(t, "late-write", "two-lock-holders")
 }
 
 // testSecondPrimary drops the Galera traffic of a node, which does not fence the node, and
