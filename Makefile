@@ -11,7 +11,7 @@ export GOTOOLCHAIN := local
 # Go's version stamp fails if another user owns the checkout.
 export GOFLAGS := $(GOFLAGS) -buildvcs=false
 
-# The Debian suite of the nodes in all tests: bookworm or trixie.
+# The Debian suite of the nodes: bookworm or trixie. The test other-release of make test uses the other one.
 SUITE ?= bookworm
 export SUITE
 
@@ -66,7 +66,7 @@ suite = FAULTS="$(filter-out all,$(FAULTS))" DURATION=$(DURATION) SEED=$(SEED) P
   tests/failures-last go test -tags lab -count=1 -v ./tests/cluster
 
 .PHONY: test
-test: ## run the linters, the unit tests and the main lab tests, in under 20 minutes; SUITE=trixie for Debian 13
+test: ## run the linters, the unit tests and the main lab tests, in about 20 minutes; SUITE=trixie for Debian 13
 	@packaging/preflight test
 	ONLY= TIER=quick CLUSTERS=2 $(suite) -timeout 80m
 

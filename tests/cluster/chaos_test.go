@@ -22,7 +22,7 @@ import (
 // testChaos runs the commands of the guide demonstration.md, and then causes violations that chaos
 // must detect. Its nodes have Debian 13, so that each test run covers both releases.
 func testChaos(t *testing.T) {
-	f := startTrixieLab(t)
+	f := startLabWith(t, "trixie")
 	c := newChaosDir(t, f)
 	// Unlike 2.1.5, Pacemaker 3.0 elects a DC after many changes of the CIB.
 	t.Run("probe of promoted servers", func(t *testing.T) { testProbeOfPromotedServers(t, f) })

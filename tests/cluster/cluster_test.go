@@ -65,13 +65,13 @@ func testRepeatedSetup(t *testing.T, f *fixture) {
 	f.waitHealthy(t, "db1")
 }
 
-// testPowerCut cuts the power of the node with the floating IP while chaos writes. The node must be
-// fenced, and must rejoin with IST. The interruption is logged, but not limited, because the
-// machine may be busy.
+// testPowerCut cuts the power of the node with the floating IP while chaos writes. The successor must
+// take a lease. The node must be fenced, and must rejoin with IST. The interruption is logged, but not
+// limited, because the machine may be busy.
 func testPowerCut(t *testing.T, f *fixture) {
-	victim := f.waitHealthy(t, "db1").Running("vip")[0]
-	witness := otherNode(victim)
-	fencings := f.countFencings(t, witness, victim)
+	f.waitHealthy(t, "db1")
+	victim, witness, _ := f.waitSuccessor(t, vip)
+	fencings, leases := f.countFencings(t, witness, victim), f.countTakeoverEvents(t, witness, vip, "lease-taken")
 	v := f.writeDuringFault(t, f.labctl, "--state", f.State(), "power", "off", victim)
 	t.Logf("interruption %.2f s, %d writes acknowledged", v.Interruption.Seconds, v.Acknowledged)
 	if v.Interruption.After == victim {
@@ -81,6 +81,9 @@ func testPowerCut(t *testing.T, f *fixture) {
 	waitUntil(t, f.timeout, "the fencing of "+victim, func(context.Context) (string, bool) {
 		return "not fenced", f.countFencings(t, witness, victim) > fencings
 	})
+	if f.countTakeoverEvents(t, witness, vip, "lease-taken") == leases {
+		t.Errorf("the floating IP moved without an early takeover: the successor %s took no lease", witness)
+	}
 	f.waitHealthy(t, witness)
 	f.checkIST(t, victim)
 }

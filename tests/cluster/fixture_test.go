@@ -87,12 +87,12 @@ func startLab(t *testing.T) *fixture {
 	return f
 }
 
-// startTrixieLab starts a lab of nodes with Debian 13, and creates a cluster on them. The lab ends with the
+// startLabWith starts a lab of nodes with a Debian suite, and creates a cluster on them. The lab ends with the
 // test.
-func startTrixieLab(t *testing.T) *fixture {
+func startLabWith(t *testing.T, suite string) *fixture {
 	t.Helper()
 	f := newFixture(t)
-	f.options.State, f.options.Suite = labDirectory(t), "trixie"
+	f.options.State, f.options.Suite = labDirectory(t), suite
 	if err := f.startNodes(t.Context()); err != nil {
 		t.Fatal(err)
 	}

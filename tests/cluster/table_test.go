@@ -14,7 +14,7 @@ import (
 type row = suite.Row[func(*testing.T, *fixture)]
 
 // table returns all tests. Long scenarios come before short ones, so that parallel labs end at about the same time.
-// make test must stay below 20 minutes on two cores.
+// make test must stay below 25 minutes on two cores.
 func table() []row {
 	const quick, long = suite.Quick, suite.Long
 	rows := []row{
@@ -23,6 +23,8 @@ func table() []row {
 		alone("packages", quick, command("packaging/build-deb")),
 
 		scenario("failover", quick, testFailover),
+		// It needs no copy of the new cluster, so it runs while the first test creates that cluster.
+		scenario("other-release", quick, testOtherRelease),
 		scenario("backup-restore", quick, testBackupAndRestore),
 		scenario("mixed-faults", long, testMixedFaults),
 		scenario("administration", long, testAdministration),

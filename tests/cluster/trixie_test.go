@@ -2,13 +2,36 @@
 
 package cluster
 
-import "testing"
+import (
+	"cmp"
+	"os"
+	"slices"
+	"testing"
+
+	"holdfast/internal/cluster/status"
+	"holdfast/tests/lab"
+	"holdfast/tests/lab/image"
+)
+
+// testOtherRelease cuts the power of the holder on the release of Debian that the other tests do not use. The successor
+// must take a lease. To keep make test short, it does not wait until the node has rejoined.
+func testOtherRelease(t *testing.T) {
+	usual := cmp.Or(os.Getenv("SUITE"), image.DefaultSuite)
+	f := startLabWith(t, slices.DeleteFunc(image.Suites(), func(suite string) bool { return suite == usual })[0])
+	f.waitClusterStatus(t, "db1", status.OK, "Clients can commit at "+lab.FloatingIP)
+	var witness string
+	f.checkTakeover(t, vip, func(holder string) {
+		witness = otherNode(holder)
+		f.powerOff(t, holder)
+	}, func(string) {})
+	f.waitService(t, witness, "after the power cut")
+}
 
 // testTrixie creates a cluster of nodes with Debian 13. While a client writes, the floating IP is
 // moved, its server is killed, and its node loses the power. No acknowledged write may be lost, and
 // crmbridge must record each failover.
 func testTrixie(t *testing.T) {
-	f := startTrixieLab(t)
+	f := startLabWith(t, "trixie")
 	f.installCrmbridge(t)
 	client := f.startClient(t)
 	checkFailoverRecords(t, f)
