@@ -58,7 +58,7 @@ var allowedImports = map[string][]string{
 	"internal/cluster/step":            {"internal/cluster/config", "internal/cluster/state"},
 	"internal/cluster/plan":            {"internal/cluster/config", "internal/cluster/state", "internal/crm", "internal/options", "internal/settings", "packaging"},
 	"internal/cluster/change":          {"internal/cluster/config", "internal/cluster/state", "internal/cluster/step", "internal/cluster/plan", "internal/fitness"},
-	"internal/cluster/check":           {"internal/cluster/config", "internal/cluster/state", "internal/cluster/plan", "internal/cluster/change", "internal/options", "internal/settings", "internal/wsrep"},
+	"internal/cluster/check":           {"internal/cluster/config", "internal/cluster/state", "internal/cluster/plan", "internal/cluster/change", "internal/crm", "internal/options", "internal/settings", "internal/wsrep"},
 	"internal/cluster/status":          {"crmbridge/backup", "crmbridge/incident", "internal/cluster/state", "internal/cluster/check", "internal/crm", "internal/fitness", "internal/wsrep"},
 	"internal/cluster/peers":           {"crmbridge/corosync"},
 	"internal/cluster/host":            {"internal/atomicfile", "internal/backup/server", "internal/cluster/", "internal/settings"},

@@ -102,7 +102,7 @@ for nic. They also keep a value whose setting is not in the file.`,
 			return err
 		}
 		if !a.task.DryRun {
-			a.findings = check.Problems(check.Run(a.task.Settings, a.runner.Observe()))
+			a.findings = check.Problems(check.Run(a.task.Settings, observeSettled(ctx, a.runner.Machine, checkPatience)))
 			a.printFindings()
 		}
 		return a.runner.Run(ctx, step.Sequence(step.Summarize("cluster "+a.task.Name+" is set up"),
@@ -123,15 +123,19 @@ On a node, it checks the packages, the addresses, the option files, pcsd on all
 nodes, the fence devices, the encryption, the clock and the security updates.
 
 In a running cluster, it also finds what pcs status does not show: a floating IP
-without a server, a missing vote, a node without early takeover, an account for
-state transfers that does not work, tables that are not replicated or have no
-primary key, events that run on no node or on several, a gcache that is too
-small, and settings or options that differ between nodes or from the cluster.`,
+that waits or has no server, a missing vote, an account for state transfers that
+does not work, tables that are not replicated or have no primary key, events
+that run on no node or on several, a gcache that is too small, and settings or
+options that differ between nodes or from the cluster.
+
+Each node with a running server must follow Galera's views, and each floating IP
+with an early takeover must have a successor, if another node can run it. Both
+need a moment after a change, so check waits for them for up to ten seconds.`,
 	}, func(ctx context.Context, _ []string) error {
 		if err := a.readSettings(); err != nil {
 			return err
 		}
-		findings := check.Run(a.task.Settings, a.runner.Observe())
+		findings := check.Run(a.task.Settings, observeSettled(ctx, a.runner.Machine, checkPatience))
 		if ctx.Err() != nil { // the signal may also have ended a program that reads the state
 			return host.ErrInterrupted
 		}

@@ -31,6 +31,10 @@ server, the vote in Galera, the floating IPs, the versions, a pending restart
 and the end of the certificate. Then follow the change in progress, the last
 incident that crmbridge has recorded here, and the newest proven backup.
 
+It warns of a floating IP that waits for its last holder, of a node that is not
+fenced yet or does not follow Galera's views, and of a floating IP without a
+successor for its early takeover. It waits up to six seconds for a successor.
+
 The exit status is that of a monitoring plugin: 0 if all is well, 1 if clients
 can commit but there is a warning, 2 if they cannot, and 3 if this is unknown,
 because Pacemaker does not answer on this node.`,
@@ -44,7 +48,7 @@ because Pacemaker does not answer on this node.`,
 			return err
 		}
 		for {
-			s := status.Read(machine.Observe())
+			s := status.Read(observeSettled(c.Context(), machine, statusPatience))
 			// The signal may also have ended a program that reads the state.
 			if c.Context().Err() != nil && *isWatching {
 				return nil

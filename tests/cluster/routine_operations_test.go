@@ -234,6 +234,8 @@ func testCheckFindings(t *testing.T, f *fixture) {
 		{node, "pcs stonith disable fence-" + holder, "Pacemaker cannot fence " + holder, "pcs stonith enable fence-" + holder},
 		{others[1], "systemctl mask --runtime holdfast-arbitrator; pcs node standby " + others[1] + " --wait=200", others[1] + " has no vote in Galera",
 			"systemctl unmask --runtime holdfast-arbitrator; pcs node unstandby " + others[1]},
+		{node, "systemctl stop holdfast-takeover.service", "holdfast-takeover.service does not run", "systemctl start holdfast-takeover.service"},
+		{holder, "systemctl stop holdfast-takeover.service", "has no successor for an early takeover", "systemctl start holdfast-takeover.service"},
 		{holder, reject, "no server answers on " + lab.FloatingIP, "nft delete table inet routine"},
 		{node, `printf '[mariadbd]\ninnodb_flush_log_at_trx_commit=2\n' > ` + file, "innodb_flush_log_at_trx_commit=2 can lose", "rm " + file},
 		{node, `printf '[mariadbd]\nwsrep_on=OFF\n' > ` + file, "wsrep_on=OFF in " + file + " overrides", "rm " + file},

@@ -168,6 +168,7 @@ func TestFencing(t *testing.T) {
 		m.Replace(&m.CIB, `"stonith-enabled" value="true"`, `"stonith-enabled" value="false"`)
 	}
 	checkRows(t, "fencing", []row{
+		{"lost node", "", func(m *machine) { m.Nodes["db3"].State = `online="false" unclean="true"` }, "Pacemaker has not fenced db3 yet"},
 		{"no agent", "", lacks("fence_redfish"), "FENCE_AGENT=fence_redfish is not installed"},
 		{"node is off", "", answers(state.Result{Status: 2}), ""},
 		{"no answer", "", answers(state.Result{Status: state.TimedOut}), forAll("the fence device of %s does not answer within 20 s; correct FENCE_OPTIONS")},

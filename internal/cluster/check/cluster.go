@@ -1,7 +1,6 @@
 package check
 
 import (
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -25,50 +24,13 @@ func (c *checker) checkService() {
 func (c *checker) checkFloatingIP(resource, address string) {
 	if c.cluster.Holder(resource) == "" {
 		c.wrongf("no node has the floating IP %s%s; see pcs status --full", address, c.cluster.LastFailure(resource, ""))
+	} else if w := c.cluster.Wait(resource); w != nil {
+		c.wrongf("the floating IP %s %s; %s", address, w, w.Remedy)
 	} else if _, err := c.o.Greet(address, c.o.Port()); err != nil {
 		c.wrongf("%v; on the node with this address, check bind_address and port in the option files, and check for a firewall", err)
 	} else {
 		c.okf("a server answers on %s port %d", address, c.o.Port())
 	}
-}
-
-// checkTakeover finds the nodes with a running server that do not take part in an early takeover.
-func (c *checker) checkTakeover() {
-	if !c.EarlyTakeover || !c.cluster.Has(state.VIP) {
-		return
-	}
-	if c.cluster.Resource(state.VIP).Parameters.Get("early_takeover") != "true" {
-		c.wrongf("EARLY_TAKEOVER=yes, but the resource vip lacks early_takeover=true; run: holdfast-cluster setup")
-	}
-	for _, node := range c.Names() {
-		// holdfast-takeover.service sets this attribute when the server has notified it.
-		switch takesPart := c.cluster.Attribute(node, "holdfast-member") != ""; {
-		case !c.cluster.IsPromoted(node):
-		case node == c.o.Node && !c.o.Unit("holdfast-takeover.socket").IsActive(): // the start of the server starts it
-			c.wrongf("%s does not take part in an early takeover, because holdfast-takeover.socket is not active; run systemctl start holdfast-takeover.socket; it takes part when a server next joins or leaves", node)
-		case takesPart:
-		case node != c.o.Node:
-			c.wrongf("%s does not take part in an early takeover; to see why, run holdfast-cluster check on %[1]s", node)
-		default:
-			if running, found := c.runningValue("wsrep_notify_cmd"); found {
-				c.wrongf("%s does not take part in an early takeover, because %s", node, c.whyNotNotified(running))
-			}
-		}
-	}
-	c.otherwise("all running servers take part in an early takeover")
-}
-
-func (c *checker) whyNotNotified(running string) string {
-	const option, notify = "wsrep_notify_cmd", "/usr/lib/holdfast/notify"
-	switch configured := c.o.Options().Get(option); {
-	case configured == "":
-		return "its option files have no wsrep_notify_cmd; run holdfast-cluster prepare, and then: holdfast-cluster restart --all"
-	case running != configured:
-		return "its server was started without wsrep_notify_cmd=" + configured + "; run: holdfast-cluster restart --all"
-	case running != notify:
-		return fmt.Sprintf(`%s sets wsrep_notify_cmd=%s; let that script run %s "$@", and restart the server`, c.o.FileWith(option), running, notify)
-	}
-	return "holdfast-takeover.service has not set the attribute holdfast-member; see: journalctl -u holdfast-takeover -u mariadb"
 }
 
 // checkVotes: an arbitrator votes for a node whose server is down. If that vote is missing, the cluster works until it
@@ -100,6 +62,11 @@ func (c *checker) checkVotes() {
 
 // checkFencing checks that Pacemaker uses the fence devices.
 func (c *checker) checkFencing() {
+	for _, n := range c.cluster.Nodes {
+		if n.Unclean {
+			c.wrongf("Pacemaker has not fenced %s yet, and recovers no server until then; if this lasts, %s", n.Name, state.FencingRemedy(n.Name))
+		}
+	}
 	if !c.HasFencing() {
 		return
 	}

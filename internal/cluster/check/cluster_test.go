@@ -20,6 +20,10 @@ func TestService(t *testing.T) {
 			delete(m.Holders, "vip")
 			m.More = `<failures><failure op_key="vip_start_0" node="db1" exitreason="no interface"/></failures>`
 		}, "no node has the floating IP 192.168.205.70 (start failed on db1: no interface); see pcs status --full"},
+		{"waits for the last holder", "", publishes("db2", "vip-waiting", "holder:db3"),
+			"the floating IP 192.168.205.70 waits on db2, because db3 may still serve it; repair fencing (see pcs stonith history), or switch db3 off, and then run: pcs stonith confirm db3"},
+		{"waits for its server", "", publishes("db2", "vip-waiting", "server"), "waits on db2, because its server is not ready for clients; see journalctl"},
+		{"attribute of another node", "", publishes("db1", "vip-waiting", "server"), ""},
 		{"reader", readers, reader, ""},
 		{"reader is down", readers, all(reader, func(m *machine) { delete(m.Holders, "reader-192.168.205.81") }), "no node has the floating IP 192.168.205.81; see"},
 		{"no server for reading", readers, all(reader, func(m *machine) { delete(m.Greetings, "192.168.205.81 3306") }), "no server answers on 192.168.205.81 port 3306;"},
@@ -37,26 +41,6 @@ func TestVotes(t *testing.T) {
 		{"offline node", "", all(members("db1", "db2"), func(m *machine) { m.Nodes["db3"].State = `online="false"` }), ""},
 		{"only one server", "", members("db1"), ""},
 		{"no login", "", fails(state.MembersQuery, ""), "- the server did not return the members of the Galera cluster"},
-	})
-}
-
-func TestTakeover(t *testing.T) {
-	const query = "SELECT @@GLOBAL.wsrep_notify_cmd"
-	leaves := func(node string) func(*machine) {
-		return func(m *machine) { delete(m.Nodes[node].Attributes, "holdfast-member") }
-	}
-	script := all(sets("wsrep_notify_cmd=/root/mail"), prints(query, "/root/mail\n"))
-	checkRows(t, "takeover", []row{
-		{"own script that notifies", "", script, ""},
-		{"turned off", "EARLY_TAKEOVER=no", leaves("db1"), ""},
-		{"standby", "", all(leaves("db1"), stops("holdfast-takeover.socket"), func(m *machine) { m.Nodes["db1"].Role = "" }), ""},
-		{"before setup", "", func(m *machine) { m.Replace(&m.CIB, "early_takeover", "other") }, "the resource vip lacks early_takeover=true; run: holdfast-cluster setup"},
-		{"socket", "", stops("holdfast-takeover.socket"), "because holdfast-takeover.socket is not active; run systemctl start"},
-		{"before prepare", "", all(leaves("db1"), prints(query, "\n"), editsOwnFile("\nwsrep_notify_cmd", "\n#")), "its option files have no wsrep_notify_cmd; run holdfast-cluster prepare"},
-		{"before the restart", "", all(leaves("db1"), prints(query, "\n")), "started without wsrep_notify_cmd=/usr/lib/holdfast/notify; run: holdfast-cluster restart --all"},
-		{"own script", "", all(leaves("db1"), script), `80-local.cnf sets wsrep_notify_cmd=/root/mail; let that script run /usr/lib/holdfast/notify "$@"`},
-		{"service fails", "", leaves("db1"), "see: journalctl -u holdfast-takeover"},
-		{"peer", "", leaves("db2"), "db2 does not take part in an early takeover; to see why, run holdfast-cluster check on db2"},
 	})
 }
 

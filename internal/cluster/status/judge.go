@@ -15,10 +15,13 @@ import (
 // judge sets the verdict and the warnings.
 func (r reading) judge(s *Status) {
 	vip := r.floatingIPForWriting()
-	obstacle, risk := r.whyNoCommit(s, vip), r.whyNoSurvival(s, vip)
+	obstacle, risk := r.whyNoCommit(s, r.floatingIP(vip)), r.whyNoSurvival(s, vip)
 	s.CanCommit, s.SurvivesLoss = obstacle == "", obstacle == "" && risk == ""
-	s.Warnings = append(r.nodeWarnings(s), s.Warnings...)
-	serving := fmt.Sprintf("Clients can commit at %s on %s", vip.Parameters.Get("ip"), r.cluster.Holder(vip.ID))
+	s.Warnings = append(r.nodeWarnings(s), append(r.floatingIPWarnings(s), s.Warnings...)...)
+	if s.Change != nil && s.Change.IsStuck {
+		s.Warnings = append(s.Warnings, "holdfast-cluster "+s.Change.Action+" needs an operator")
+	}
+	serving := fmt.Sprintf("Clients can commit at %s on %s", vip.Parameters.Get("ip"), r.floatingIP(vip).Holder)
 	switch {
 	case !r.cluster.Quorate && !s.CanCommit:
 		s.Level, s.Summary = Critical, "Clients cannot commit on the nodes that "+r.o.Node+" reaches: they have no quorum."
@@ -40,13 +43,16 @@ func (r reading) canServe(n Node) bool {
 	return r.cluster.IsPromoted(n.Name) && n.Fitness != string(fitness.Unfit) && !value.IsStall() && r.serverProblem(n.Name) == ""
 }
 
-func (r reading) whyNoCommit(s *Status, vip state.Resource) string {
-	i := slices.IndexFunc(s.Nodes, func(n Node) bool { return n.Name == r.cluster.Holder(vip.ID) })
-	if i < 0 {
-		return "no node has the floating IP" + r.cluster.LastFailure(vip.ID, "")
+func (r reading) whyNoCommit(s *Status, vip FloatingIP) string {
+	i := slices.IndexFunc(s.Nodes, func(n Node) bool { return n.Name == vip.Holder })
+	if i < 0 && vip.Wait != nil {
+		return "the floating IP " + vip.Wait.String()
+	} else if i < 0 {
+		return "no node has the floating IP" + r.cluster.LastFailure(vip.Resource, "")
 	}
 	holder := s.Nodes[i]
-	if !r.canServe(holder) {
+	// Pacemaker has no state of a last holder that it has lost, so only the greeting shows whether that node serves.
+	if vip.Wait == nil && !r.canServe(holder) {
 		fallback := "the server is unfit"
 		if !r.cluster.IsPromoted(holder.Name) {
 			fallback = "the server is not promoted"
@@ -62,7 +68,7 @@ func (r reading) whyNoCommit(s *Status, vip state.Resource) string {
 		}
 	}
 	// A fit server is not enough: the address may be missing, or a firewall may be in the way.
-	switch greeting, err := r.o.Greet(vip.Parameters.Get("ip"), r.port(s)); {
+	switch greeting, err := r.o.Greet(vip.Address, r.port(s)); {
 	case err != nil:
 		return err.Error()
 	case greeting.Code == state.TooManyConnections || holder.Cause == fitness.NoConnection:
@@ -86,8 +92,11 @@ func (r reading) whyNoSurvival(s *Status, vip state.Resource) string {
 	c := r.cluster
 	// Without these, the operator has chosen FENCE_AGENT=none, or other names.
 	hasDevices := slices.ContainsFunc(s.Nodes, func(n Node) bool { return c.Has(state.FenceDevice(n.Name)) })
-	var online, targets, unfenced []string
+	var online, targets, unfenced, unclean []string
 	for _, n := range s.Nodes {
+		if c.Node(n.Name).Unclean {
+			unclean = append(unclean, n.Name)
+		}
 		if !c.Node(n.Name).Online {
 			continue
 		}
@@ -98,9 +107,13 @@ func (r reading) whyNoSurvival(s *Status, vip state.Resource) string {
 			unfenced = append(unfenced, n.Name)
 		}
 	}
-	switch {
+	switch w := c.Wait(vip.ID); {
+	case w != nil:
+		return "the floating IP " + w.String()
 	case 2*(len(online)-1) <= len(s.Nodes):
 		return fmt.Sprintf("only %d of %d nodes are online", len(online), len(s.Nodes))
+	case len(unclean) > 0:
+		return "Pacemaker has not fenced " + strings.Join(unclean, " and ") + " yet"
 	case c.IsUnmanaged(vip.ID) || c.IsUnmanaged(state.Galera):
 		return "Pacemaker does not manage the servers or the floating IP"
 	case r.members == nil:
@@ -119,6 +132,8 @@ func (r reading) nodeWarnings(s *Status) []string {
 	warnings := []string{}
 	for _, n := range s.Nodes {
 		switch {
+		case n.Role == "unclean":
+			warnings = append(warnings, "Pacemaker has not fenced "+n.Name+" yet; if this lasts, "+state.FencingRemedy(n.Name))
 		case n.Role != "promoted":
 			warnings = append(warnings, n.Name+" does not serve: "+n.Role+r.cluster.LastFailure(state.Galera, n.Name))
 		case n.Fitness == string(fitness.Unfit):
@@ -128,13 +143,20 @@ func (r reading) nodeWarnings(s *Status) []string {
 			warnings = append(warnings, "the certificate of "+n.Name+" ends on "+n.CertificateEnd.Format(time.DateOnly)+"; run holdfast-cluster check there")
 		}
 	}
-	for _, resource := range r.floatingIPs() {
-		if s.CanCommit && r.cluster.Holder(resource.ID) == "" {
-			warnings = append(warnings, "no node has the floating IP "+resource.Parameters.Get("ip"))
+	return warnings
+}
+
+func (r reading) floatingIPWarnings(s *Status) []string {
+	var warnings []string
+	for _, ip := range s.FloatingIPs {
+		if w := ip.Wait; w != nil {
+			warnings = append(warnings, fmt.Sprintf("the floating IP %s %s; %s", ip.Address, w, w.Remedy))
+		} else if s.CanCommit && ip.Holder == "" {
+			warnings = append(warnings, "no node has the floating IP "+ip.Address)
 		}
 	}
-	if s.Change != nil && s.Change.IsStuck {
-		warnings = append(warnings, "holdfast-cluster "+s.Change.Action+" needs an operator")
+	for _, problem := range check.Problems(check.Takeover(r.o)) {
+		warnings = append(warnings, problem.Text)
 	}
 	return warnings
 }

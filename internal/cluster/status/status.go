@@ -33,16 +33,17 @@ func (l Level) ExitStatus() int { return slices.Index([]Level{OK, Warning, Criti
 
 // Status is the state of the cluster at one moment.
 type Status struct {
-	Time         time.Time `json:"time"`
-	Level        Level     `json:"level"`
-	Summary      string    `json:"summary"`
-	CanCommit    bool      `json:"can_commit"`
-	SurvivesLoss bool      `json:"survives_loss"`
-	Warnings     []string  `json:"warnings"`
-	Nodes        []Node    `json:"nodes"`
-	Change       *Change   `json:"change"`
-	Incident     *Incident `json:"last_incident"`
-	Backup       *Backup   `json:"backup"`
+	Time         time.Time    `json:"time"`
+	Level        Level        `json:"level"`
+	Summary      string       `json:"summary"`
+	CanCommit    bool         `json:"can_commit"`
+	SurvivesLoss bool         `json:"survives_loss"`
+	Warnings     []string     `json:"warnings"`
+	Nodes        []Node       `json:"nodes"`
+	FloatingIPs  []FloatingIP `json:"floating_ips"`
+	Change       *Change      `json:"change"`
+	Incident     *Incident    `json:"last_incident"`
+	Backup       *Backup      `json:"backup"`
 
 	noIncident string // why there is none
 }
@@ -61,6 +62,15 @@ type Node struct {
 	Versions       map[string]string `json:"versions,omitempty"`
 	PendingRestart string            `json:"pending_restart,omitempty"`
 	CertificateEnd time.Time         `json:"certificate_end,omitzero"`
+}
+
+// FloatingIP is the state of a floating IP.
+type FloatingIP struct {
+	Resource  string      `json:"resource"`
+	Address   string      `json:"address"`
+	Holder    string      `json:"holder,omitempty"`    // the node that has the address
+	Successor string      `json:"successor,omitempty"` // for an early takeover
+	Wait      *state.Wait `json:"waiting,omitempty"`
 }
 
 // Change is an action that has begun and not finished.
@@ -100,7 +110,7 @@ type reading struct {
 
 // Read returns the status.
 func Read(o *state.Observation) Status {
-	r, s := reading{o: o}, Status{Time: o.Now(), Warnings: []string{}, Nodes: []Node{}}
+	r, s := reading{o: o}, Status{Time: o.Now(), Warnings: []string{}, Nodes: []Node{}, FloatingIPs: []FloatingIP{}}
 	var err error
 	state.Together(
 		func() { r.cluster, err = o.Cluster() },
@@ -112,6 +122,9 @@ func Read(o *state.Observation) Status {
 	}
 	names := slices.Sorted(slices.Values(r.cluster.NodeNames()))
 	r.members = r.latestMembers(names)
+	for _, resource := range r.cluster.FloatingIPs() {
+		s.FloatingIPs = append(s.FloatingIPs, r.floatingIP(resource))
+	}
 	for _, name := range names {
 		s.Nodes = append(s.Nodes, r.node(name))
 	}
@@ -135,13 +148,20 @@ func (r reading) latestMembers(names []string) []string {
 	return latest.Members
 }
 
-func (r reading) floatingIPs() []state.Resource {
-	return slices.DeleteFunc(r.cluster.Resources.All(), func(resource state.Resource) bool { return resource.Type != "IPaddr2" })
+func (r reading) floatingIP(resource state.Resource) FloatingIP {
+	ip := FloatingIP{Resource: resource.ID, Address: resource.Parameters.Get("ip"), Wait: r.cluster.Wait(resource.ID)}
+	switch {
+	case ip.Wait == nil:
+		ip.Holder, ip.Successor = r.cluster.Holder(resource.ID), r.cluster.Successor(resource.ID)
+	case slices.Contains(r.members, ip.Wait.LastHolder): // it leaves Galera's view when it gives the address up
+		ip.Holder = ip.Wait.LastHolder
+	}
+	return ip
 }
 
 // floatingIPForWriting returns the zero value if there is none. In a cluster that was set up by hand, it has any name.
 func (r reading) floatingIPForWriting() state.Resource {
-	for _, resource := range append([]state.Resource{r.cluster.Resource(state.VIP)}, r.floatingIPs()...) {
+	for _, resource := range append([]state.Resource{r.cluster.Resource(state.VIP)}, r.cluster.FloatingIPs()...) {
 		if resource.Type == "IPaddr2" && !strings.HasPrefix(resource.ID, crm.ReaderPrefix) {
 			return resource
 		}
@@ -172,8 +192,8 @@ func (r reading) node(name string) Node {
 	case slices.Contains(r.members, wsrep.ArbitratorName+name):
 		n.Vote = "arbitrator"
 	}
-	for _, resource := range r.floatingIPs() {
-		if c.Holder(resource.ID) == name {
+	for _, resource := range r.cluster.FloatingIPs() {
+		if r.floatingIP(resource).Holder == name {
 			n.FloatingIPs = append(n.FloatingIPs, resource.Parameters.Get("ip"))
 		}
 	}

@@ -65,7 +65,8 @@ Backup:        full-db3, proven, 3 h old
 
 func publishes(node string, level fitness.Level, cause fitness.Cause, reason string) func(*machine) {
 	return func(m *machine) {
-		m.Nodes[node].Attributes = map[string]string{"galera-fitness": fitness.Value{Level: level, Cause: cause, Since: m.Time}.String(), "galera-state": reason}
+		attributes := m.Nodes[node].Attributes
+		attributes["galera-fitness"], attributes["galera-state"] = fitness.Value{Level: level, Cause: cause, Since: m.Time}.String(), reason
 	}
 }
 
@@ -74,6 +75,7 @@ func withDB3InStandby(members ...string) func(*machine) {
 		m.Nodes["db3"] = &statetest.Node{State: `online="true" standby="true"`}
 		m.Peers["db3"] = &state.Report{Node: "db3", ServerError: state.ErrServerDown.Error(), IsServerSilent: true}
 		m.SetMembers(members...)
+		m.Nodes["db1"].Attributes["vip-takeover"] = "1"
 	}
 }
 
@@ -90,7 +92,29 @@ func bans(nodes ...string) func(*machine) {
 	}
 }
 
+// waitsForDB3 is the state after Corosync has lost db3, which had the floating IP, while its fencing fails.
+func waitsForDB3(m *machine) {
+	lose(m, "db3", `online="false" unclean="true"`)
+	m.Nodes["db2"].Attributes["vip-waiting"] = "holder:db3"
+}
+
+func TestFloatingIPsInJSON(t *testing.T) {
+	const begin = `[{"resource":"vip","address":"192.168.205.70",`
+	for want, change := range map[string]func(*machine){
+		`"holder":"db2","successor":"db3"}]`: func(*machine) {},
+		`"holder":"db3","waiting":{"node":"db2","last_holder":"db3","reason":"db3 may still serve it","remedy":"repair fencing`: waitsForDB3,
+		`"waiting":{"node":"db2","reason":"its server`: func(m *machine) { m.Nodes["db2"].Attributes["vip-waiting"] = "server" },
+	} {
+		m := statetest.Healthy(t)
+		change(m)
+		if text, err := json.Marshal(status.Read(m.Observe()).FloatingIPs); err != nil || !strings.HasPrefix(string(text), begin+want) {
+			t.Errorf("%v: %s\nwant %s", err, text, begin+want)
+		}
+	}
+}
+
 func TestVerdict(t *testing.T) {
+	const waits = "the floating IP waits on db2, because db3 may still serve it."
 	turn := func(m *machine) { m.SetProperties("holdfast-turn=db3", "holdfast-change=upgrade") }
 	request := func(m *machine, db3 string) {
 		m.SetProperties("holdfast-request=restart --force", "holdfast-request-id=7", "holdfast-request-on-db1=done", "holdfast-request-on-db2=pending", "holdfast-request-on-db3="+db3)
@@ -157,9 +181,28 @@ func TestVerdict(t *testing.T) {
 			m.Replace(&m.CIB, "<resources>", `<resources><primitive id="web" type="IPaddr2"/>`)
 			m.Holders["web"] = "db1"
 		}, 0, safe, ""},
-		{"floating IP with another name", func(m *machine) { m.Replace(&m.CIB, `"vip"`, `"address"`); m.Holders["address"] = "db2" }, 0, safe, ""},
+		{"floating IP with another name", func(m *machine) {
+			m.Replace(&m.CIB, `"vip"`, `"address"`)
+			m.Holders["address"], m.Nodes["db3"].Attributes["address-takeover"] = "db2", "1"
+		}, 0, safe, ""},
 		{"stopped reader", func(m *machine) { m.AddReader("192.168.205.81", "db1"); m.Roles["reader-192.168.205.81"] = "Starting" },
 			1, safe, "Warning: no node has the floating IP 192.168.205.81"},
+		{"last holder serves", waitsForDB3, 1, "Clients can commit at 192.168.205.70 on db3, but the cluster may not survive the loss of another node: " + waits,
+			"db2 promoted good 42 3 server - db3 unclean - - - server 192.168.205.70"},
+		{"last holder is excluded", func(m *machine) { waitsForDB3(m); m.SetMembers("db1", "db2") }, 2, cannot + waits, "or switch db3 off, and then run: pcs stonith confirm db3"},
+		{"last holder does not answer", func(m *machine) { waitsForDB3(m); clear(m.Greetings) }, 2, cannot + "no server answers on 192.168.205.70 port 3306.",
+			"Warning: the floating IP 192.168.205.70 waits on db2, because db3 may still serve it; repair fencing"},
+		{"waiting for the server", func(m *machine) { m.Nodes["db2"].Attributes["vip-waiting"] = "server" },
+			2, cannot + "the floating IP waits on db2, because its server is not ready for clients.", "pcs resource ban vip db2"},
+		{"waiting reader", func(m *machine) {
+			m.AddReader("192.168.205.81", "db1")
+			m.Nodes["db1"].Attributes["reader-192.168.205.81-waiting"] = "server"
+		}, 1, safe, "Warning: the floating IP 192.168.205.81 waits on db1"},
+		{"fencing of an online node", func(m *machine) { m.Nodes["db3"].State = `online="true" unclean="true"` },
+			1, atRisk + "Pacemaker has not fenced db3 yet.", "pcs stonith confirm db3"},
+		{"no successor", func(m *machine) { delete(m.Nodes["db3"].Attributes, "vip-takeover"); m.SetSimulation("vip", "db3") },
+			1, safe, "Warning: the floating IP 192.168.205.70 has no successor for an early takeover, because Pacemaker would choose db3"},
+		{"stopped takeover service", func(m *machine) { delete(m.Units, "holdfast-takeover.service") }, 1, safe, "run: systemctl start holdfast-takeover.service"},
 		{"one ban", bans("db1"), 0, safe, ""},
 		{"two bans", bans("db1", "db3"), 1, atRisk + "no other node can take the floating IP.", ""},
 		{"unfit peer", publishes("db3", fitness.Unfit, fitness.DiskFull, "the disk is full"), 1, safe, "db3: the disk is full"},

@@ -86,7 +86,6 @@ func Healthy(t testing.TB) *Machine {
 func newHealthy(t testing.TB) *Machine {
 	t.Helper()
 	m := New(t)
-	m.configure()
 	m.Nodes = map[string]*Node{}
 	corosync := "totem {\n cluster_name: holdfast\n token: 1000\n consensus: 5500\n join: 50\n token_coefficient: 0\n seqno_unchanged_const: 8\n" +
 		" interface {\n  knet_ping_interval: 200\n  knet_ping_timeout: 6400\n  knet_pong_count: 10\n }\n}\n"
@@ -95,8 +94,9 @@ func newHealthy(t testing.TB) *Machine {
 		m.Greetings[fmt.Sprintf("192.168.205.7%d 2224", i+1)] = ""
 		corosync += fmt.Sprintf("node {\n ring0_addr: 192.168.205.7%d\n name: %s\n}\n", i+1, name)
 	}
+	m.configure()
 	m.Write(state.CorosyncFile, corosync)
-	for _, unit := range []string{state.MariaDB, state.Pacemaker, "holdfast-takeover.socket", "holdfast-certificate.timer"} {
+	for _, unit := range []string{state.MariaDB, state.Pacemaker, "holdfast-takeover.socket", "holdfast-takeover.service", "holdfast-certificate.timer"} {
 		m.Units[unit] = "active"
 	}
 	m.Write(config.File, Example())

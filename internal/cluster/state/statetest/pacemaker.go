@@ -27,13 +27,13 @@ type Node struct {
 }
 
 func (p *Pacemaker) printStatus() string {
-	const resource = `<resource id="%s" role="%s" active="true" managed="%t"><node name="%s"/></resource>`
+	const resource = `<resource id="%s" resource_agent="%s" role="%s" active="true" managed="%t"><node name="%s"/></resource>`
 	var nodes, servers, others, attributes strings.Builder
 	for _, name := range slices.Sorted(maps.Keys(p.Nodes)) {
 		n := p.Nodes[name]
 		fmt.Fprintf(&nodes, `<node name="%s" %s/>`, name, cmp.Or(n.State, `online="true"`))
 		if n.Role != "" {
-			fmt.Fprintf(&servers, resource, "galera", n.Role, !p.IsUnmanaged, name)
+			fmt.Fprintf(&servers, resource, "galera", "ocf:holdfast:galera", n.Role, !p.IsUnmanaged, name)
 		}
 		fmt.Fprintf(&attributes, `<node name="%s">`, name)
 		for key, value := range n.Attributes {
@@ -42,7 +42,7 @@ func (p *Pacemaker) printStatus() string {
 		attributes.WriteString("</node>")
 	}
 	for id, node := range p.Holders {
-		fmt.Fprintf(&others, resource, id, cmp.Or(p.Roles[id], "Started"), !p.IsUnmanaged, node)
+		fmt.Fprintf(&others, resource, id, "", cmp.Or(p.Roles[id], "Started"), !p.IsUnmanaged, node)
 	}
 	return fmt.Sprintf(`<pacemaker-result><summary><current_dc present="true" with_quorum="%t"/></summary><nodes>%s</nodes>
 <resources><clone id="galera-clone">%s</clone>%s</resources><node_attributes>%s</node_attributes>%s<status code="0"/></pacemaker-result>`,
@@ -95,6 +95,22 @@ func (m *Machine) addFloatingIP(id, address, node, meta, constraint string) {
 		fmt.Sprintf(`<rsc_colocation id="%s-with-database"/><rsc_order id="%[1]s-after-database" kind="Optional"/>
 <rsc_location id="%[1]s-on-fit"/><rsc_location id="%[1]s-on-successor"/>`, id)+constraint)
 	m.Holders[id], m.Greetings[address+" 3306"] = node, Greeting
+	successor := "db3"
+	if node == successor {
+		successor = "db1"
+	}
+	for name, n := range m.Nodes {
+		if name == node || name == successor {
+			n.Attributes[id+"-takeover"] = "1"
+		}
+	}
+}
+
+// SetSimulation sets the node on which crm_simulate starts a resource after the failure of its holder; "" for none.
+func (m *Machine) SetSimulation(resource, node string) {
+	m.Print("crm_simulate --live-check", m.CIB)
+	m.Print("crm_simulate --xml-pipe", fmt.Sprintf(`<pacemaker-result><revised_cluster_status><resources>
+<resource id="%s" active="%t" managed="true"><node name="%s"/></resource></resources></revised_cluster_status></pacemaker-result>`, resource, node != "", node))
 }
 
 // AddReader adds a floating IP for reading, which runs at its home.

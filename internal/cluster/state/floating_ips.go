@@ -1,0 +1,83 @@
+package state
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"holdfast/internal/crm"
+)
+
+// FloatingIPs returns the resources of IPaddr2.
+func (c CIB) FloatingIPs() []Resource {
+	return slices.DeleteFunc(c.Resources.All(), func(r Resource) bool { return r.Type != "IPaddr2" })
+}
+
+// ReceivesViews reports whether holdfast-takeover.service runs on a node, and has received a view from its server.
+func (c Cluster) ReceivesViews(node string) bool { return c.Attribute(node, "holdfast-member") != "" }
+
+// Successor returns the node that takes a floating IP over if Galera excludes its holder, or "".
+func (c Cluster) Successor(resource string) string {
+	holder := c.Holder(resource)
+	if !c.ReceivesViews(holder) {
+		return ""
+	}
+	for _, n := range c.Nodes {
+		score, _ := strconv.Atoi(c.Attribute(n.Name, resource+"-takeover")) // any other value counts as no score
+		if score > 0 && n.Name != holder && n.Online && c.ReceivesViews(n.Name) {
+			return n.Name
+		}
+	}
+	return ""
+}
+
+// Wait describes a floating IP that Pacemaker has started on a node, but that the node has not added yet.
+type Wait struct {
+	Node       string `json:"node"`
+	LastHolder string `json:"last_holder,omitempty"` // "" if the node waits for its own server
+	Reason     string `json:"reason"`
+	Remedy     string `json:"remedy"`
+}
+
+// String completes a sentence that begins with the floating IP.
+func (w Wait) String() string { return "waits on " + w.Node + ", because " + w.Reason }
+
+// Wait returns nil unless a floating IP waits.
+func (c Cluster) Wait(resource string) *Wait {
+	w := Wait{Node: c.Holder(resource)}
+	value := c.Attribute(w.Node, resource+"-waiting")
+	if value == "" {
+		return nil
+	}
+	w.Reason = "its server is not ready for clients"
+	w.Remedy = fmt.Sprintf("see journalctl -u pacemaker -u mariadb on %s; to use another node, run: pcs resource ban %s %[1]s", w.Node, resource)
+	if last, found := strings.CutPrefix(value, "holder:"); found {
+		w.LastHolder, w.Reason, w.Remedy = last, last+" may still serve it", FencingRemedy(last)
+	}
+	return &w
+}
+
+// FencingRemedy returns what an operator does if the fencing of a node fails.
+func FencingRemedy(node string) string {
+	return "repair fencing (see pcs stonith history), or switch " + node + " off, and then run: pcs stonith confirm " + node
+}
+
+// Simulate returns the resources as Pacemaker would run them after the failure of a node.
+func (o *Observation) Simulate(node string) (*crm.Status, error) {
+	type result struct {
+		status *crm.Status
+		err    error
+	}
+	r := once(o, "simulation "+node, func() result {
+		status, err := crm.SimulateWith(node, func(input string, args ...string) (string, error) {
+			r := o.Run(Command{Args: args, Stdin: input, Timeout: pacemakerTimeout})
+			if !r.OK() { // the standard output can be a CIB with passwords
+				return "", fmt.Errorf("%s failed: %s", args[0], Result{Stderr: r.Stderr}.Tail(1))
+			}
+			return r.Stdout, nil
+		})
+		return result{status, err}
+	})
+	return r.status, r.err
+}
