@@ -13,7 +13,7 @@ import (
 // TestArguments: invalid arguments are rejected before anything is sent.
 func TestArguments(t *testing.T) {
 	for _, args := range [][]string{
-		{}, {"send"}, {"shout", "eth0", "192.0.2.1", "1s"},
+		{}, {"send"}, {"reset-listed", "eth0", "here", "/run/holdfast"}, {"shout", "eth0", "192.0.2.1", "1s"},
 		{"send", "eth0", "2", "02:00:00:00:00:01", "here", "5", "200ms"},
 		{"send", "eth0", "2", "02:00:00:00:00:01", "192.0.2.1", "many", "200ms"},
 		{"send", "eth0", "2", "02:00:00:00:00:01", "192.0.2.1", "5", "200"},
@@ -34,8 +34,8 @@ func TestArguments(t *testing.T) {
 func TestReadConnections(t *testing.T) {
 	ended, err := readConnections(strings.NewReader("192.0.2.1:3306 198.51.100.7:40000\n[2001:db8::1]:3306 [2001:db8::7]:40000\n"))
 	want := []connection{
-		{netip.MustParseAddrPort("192.0.2.1:3306"), netip.MustParseAddrPort("198.51.100.7:40000")},
-		{netip.MustParseAddrPort("[2001:db8::1]:3306"), netip.MustParseAddrPort("[2001:db8::7]:40000")},
+		{Server: netip.MustParseAddrPort("192.0.2.1:3306"), Client: netip.MustParseAddrPort("198.51.100.7:40000")},
+		{Server: netip.MustParseAddrPort("[2001:db8::1]:3306"), Client: netip.MustParseAddrPort("[2001:db8::7]:40000")},
 	}
 	if err != nil || !slices.Equal(ended, want) {
 		t.Errorf("%v, %v; want %v", ended, err, want)

@@ -3,6 +3,7 @@
 //
 //	announce send|resend LINK INDEX OWN-HARDWARE-ADDRESS IP COUNT INTERVAL [HARDWARE-ADDRESS...]
 //	announce reset LINK
+//	announce reset-listed LINK IP DIRECTORY
 //
 // send announces IP COUNT times, once every INTERVAL, as broadcast and to each HARDWARE-ADDRESS.
 // resend does the same but waits for one INTERVAL first, because the agent has sent the first
@@ -15,7 +16,8 @@
 //
 // reset reads TCP connections that the server does not have any more from descriptor 3, one per line:
 // the address and port of the server, which is a floating IP on the network of LINK, and those of the
-// client. When a node has the floating IP again, it resets the clients.
+// client. When a node has the floating IP again, it resets the clients. reset-listed does the same with the
+// connections of IP that holdfast-takeover.service has listed in DIRECTORY.
 //
 // Durations are written as in Go, for example 200ms. The exit status is 0, or 1 after an error.
 //

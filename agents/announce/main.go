@@ -9,6 +9,8 @@ import (
 	"os"
 	"strconv"
 	"time"
+
+	"holdfast/agents/internal/clients"
 )
 
 func main() {
@@ -28,7 +30,7 @@ func logError(err error) {
 // errUsage is a message for operators. The agent gives other arguments only if it has another version.
 var errUsage = errors.New("this version of /usr/lib/holdfast/announce does not support the arguments of the agent ocf:holdfast:IPaddr2; reinstall the package holdfast-agents")
 
-// run executes args: one of the commands "send", "resend" and "reset", and its arguments. The error
+// run executes args: one of the commands "send", "resend", "reset" and "reset-listed", and its arguments. The error
 // is errUsage if the command is unknown or has too few arguments.
 func run(args []string) error {
 	switch {
@@ -49,6 +51,15 @@ func run(args []string) error {
 		}
 		if err != nil {
 			return fmt.Errorf("could not reset the clients that were connected to the floating IP on the interface %s, so they may hang until their own timeout: %w", args[1], err)
+		}
+		return nil
+	case len(args) == 4 && args[0] == "reset-listed":
+		ip, err := netip.ParseAddr(args[2])
+		if err == nil {
+			err = resetListedClients(args[1], clients.List{Directory: args[3], IP: ip})
+		}
+		if err != nil {
+			return fmt.Errorf("could not reset the clients of the node that had the floating IP %s before, so they may hang until their own timeout: %w", args[2], err)
 		}
 		return nil
 	}

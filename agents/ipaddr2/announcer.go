@@ -13,6 +13,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"holdfast/agents/internal/clients"
 	"holdfast/agents/internal/lan"
 )
 
@@ -92,10 +93,17 @@ func (p announceProgram) ResetClients(link string, ended []connection) error {
 	return p.startProcess([]string{"reset", link}, descriptor)
 }
 
-// startProcess starts the program in the background. It inherits the open file as descriptor 3.
+// ResetListedClients starts the program in the background if there is a list. The program reads it, because it can be long.
+func (p announceProgram) ResetListedClients(link string, ip netip.Addr) error {
+	if !(clients.List{Directory: p.directory, IP: ip}).Exists() {
+		return nil
+	}
+	return p.startProcess([]string{"reset-listed", link, ip.String(), p.directory}, -1)
+}
+
+// startProcess starts the program in the background. It inherits the open file as descriptor 3; -1 stands for none.
 func (p announceProgram) startProcess(args []string, file int) error {
-	// It needs little memory, but the command reset can receive packets for minutes.
-	if err := startProcess(p.path, args, []string{"GOMAXPROCS=1", "GOGC=off", "GOMEMLIMIT=16MiB"}, file); err != nil {
+	if err := startProcess(p.path, args, []string{"GOMAXPROCS=1"}, file); err != nil {
 		return fmt.Errorf("%w; reinstall the package holdfast-agents", err)
 	}
 	return nil

@@ -14,8 +14,9 @@ import (
 	"holdfast/ocf"
 )
 
-// A node that loses its power cannot reset its clients. So its monitor publishes the connections of the
-// floating IP, and the node that gets the floating IP next resets these clients. DESIGN.md has the details.
+// A node that loses its power cannot reset its clients, so the node that gets the floating IP next does it.
+// holdfast-takeover.service gives it all connections (agents/takeover/share/DESIGN.md). For nodes without that service, or
+// with an earlier release, the monitor also publishes up to maxClients lasting connections in an attribute.
 
 const (
 	// clientsInterval is the time between two lists of the connections. Each list takes the kernel some
@@ -99,11 +100,12 @@ func (a *agent) resetClientsOfLostNode(ctx context.Context, req *ocf.Request, s 
 	if !s.sharesClients() {
 		return
 	}
+	listErr := a.announcer.ResetListedClients(link, s.wanted.IP)
 	published, err := a.cluster.Private(ctx, clientsAttribute(s.wanted.IP))
 	if clients := parseClients(s.wanted.IP, published[req.Meta.OnNode()]); len(clients) > 0 {
 		err = a.announcer.ResetClients(link, clients)
 	}
-	if err != nil {
+	if err := errors.Join(listErr, err); err != nil {
 		req.Log.Warn("could not reset the clients of the previous node; if that node lost its power, clients that wait for an answer hang until their own timeout", "error", err)
 	}
 }

@@ -97,6 +97,8 @@ type announcer interface {
 	// ResetClients resets the clients of ended connections in the background, as soon as a node has
 	// the address again.
 	ResetClients(link string, ended []connection) error
+	// ResetListedClients does the same for the connections of ip that holdfast-takeover.service has listed on this node.
+	ResetListedClients(link string, ip netip.Addr) error
 }
 
 // runState stores, between two actions, what is still to do for an instance of a resource. Several

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"holdfast/agents/takeover/decide"
+	"holdfast/agents/takeover/share"
 	"holdfast/internal/crm"
 )
 
@@ -30,6 +31,7 @@ type service struct {
 	forecasts forecasts
 	addresses []*floatingIP
 	publisher publisher
+	clients   share.Service
 
 	changed      time.Time // when the CIB last changed
 	staleSince   time.Time // when it first changed after the last simulation; zero if it has not
@@ -38,7 +40,7 @@ type service struct {
 
 func newService(cluster *crm.Cluster) *service {
 	s := &service{
-		cluster: cluster, saved: loadState(), publisher: publisher{cluster: cluster},
+		cluster: cluster, saved: loadState(), publisher: publisher{cluster: cluster}, clients: share.Service{Directory: runDirectory},
 		views: make(chan view, maxViews), placements: make(chan placement, 1), simulated: make(chan forecasts, 1),
 	}
 	if s.saved.PID != 0 {
@@ -94,6 +96,7 @@ func (s *service) applyView(v view) {
 // applyPlacement takes a new version of the CIB. The lease of a resource that was changed or deleted ends.
 func (s *service) applyPlacement(ctx context.Context, p placement) {
 	s.placement, s.changed = p, time.Now()
+	s.shareClients(ctx, p.resources)
 	if s.staleSince.IsZero() {
 		s.staleSince = s.changed
 	}

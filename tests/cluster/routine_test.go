@@ -44,6 +44,7 @@ func routineCases() []routineCase {
 		allNodesCases(),
 		nodeCases(),
 		readerCases(),
+		waitingCases(),
 		takeoverCases(),
 		oneWriterCases(),
 		haproxyCases(),
