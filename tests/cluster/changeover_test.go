@@ -89,9 +89,15 @@ func testChangeOver(t *testing.T, f *fixture) {
 // until only the server with the floating IP reads without waiting.
 func (f *fixture) waitOneWriter(t *testing.T) {
 	t.Helper()
+	f.waitSyncWait(t, "7")
+}
+
+// waitSyncWait is waitOneWriter with this value of wsrep_sync_wait for the servers without the floating IP.
+func (f *fixture) waitSyncWait(t *testing.T, value string) {
+	t.Helper()
 	holder, _ := f.holder(t)
 	for _, node := range lab.NodeNames() {
-		want := "wsrep_sync_wait\t7"
+		want := "wsrep_sync_wait\t" + value
 		if node == holder {
 			want = "wsrep_sync_wait\t0"
 		}

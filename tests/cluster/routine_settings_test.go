@@ -99,7 +99,7 @@ func (f *fixture) waitEventRuns(t *testing.T, node, first, when string) {
 }
 
 // testSetupAgain runs setup on a cluster without the rule for good nodes, whose stop timeout an operator has set
-// with pcs: first without the setting STOP_TIMEOUT, and then with it.
+// with pcs: first without the setting STOP_TIMEOUT, and then with it. No setting may restart anything.
 func testSetupAgain(t *testing.T, f *fixture) {
 	const settings, saved = "/etc/holdfast/cluster.conf", "/root/routine-cluster.conf"
 	f.changeNode(t, "db1", "cp -a "+settings+" "+saved+"; sed -i '/^STOP_TIMEOUT=/d' "+settings, "cp -a "+saved+" "+settings)
@@ -126,6 +126,12 @@ func testSetupAgain(t *testing.T, f *fixture) {
 	f.run(t, "db1", "sed", "-i", "s/^RESTART_AFTER=.*/RESTART_AFTER=900\\nSTOP_TIMEOUT=600/", settings)
 	runSetup("with STOP_TIMEOUT", "600s")
 	checkElement("with RESTART_AFTER", "//primitive[@id='galera']//nvpair[@name='restart_after']", `value="900"`)
+
+	for _, reads := range []struct{ setting, syncWait string }{{"FRESH_READS=no", "0"}, {"FRESH_READS=yes", "7"}} {
+		f.run(t, "db1", "sed", "-i", "/^FRESH_READS=/d; $a "+reads.setting, settings)
+		runSetup("with "+reads.setting, "600s")
+		f.waitSyncWait(t, reads.syncWait)
+	}
 	f.checkNoFailedActions(t)
 	f.undoChanges(t, "db1")
 }
