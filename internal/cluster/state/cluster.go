@@ -83,14 +83,16 @@ func (c Cluster) HasServer(node string) bool {
 }
 
 // Holder returns the node on which a resource has been started, or "". Pacemaker starts a fence device with a wrong
-// password again and again, so a start that still runs does not count.
+// password again and again, so a start that still runs does not count. Until a lost node is fenced, Pacemaker also
+// lists the resource there, so an online node comes first.
 func (c Cluster) Holder(resource string) string {
+	holder := ""
 	for _, i := range c.Active(resource) {
-		if !i.Starting && !i.Stopping {
-			return i.Node
+		if !i.Starting && !i.Stopping && (holder == "" || !c.Node(holder).Online) {
+			holder = i.Node
 		}
 	}
-	return ""
+	return holder
 }
 
 // HasFloatingIP reports whether the floating IP is on a node, or on its way there.

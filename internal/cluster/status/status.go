@@ -177,7 +177,7 @@ func (r reading) node(name string) Node {
 		Name: name, Role: r.role(name), Cause: value.Cause, Reason: reason, Vote: "none", FloatingIPs: []string{}, HasReported: hasReported,
 		Server: report.Server, Versions: report.Versions, PendingRestart: report.PendingRestart, CertificateEnd: report.CertificateEnd,
 	}
-	if c.HasServer(name) {
+	if c.HasServer(name) && c.Node(name).Online { // a lost node has no attributes
 		n.Fitness = cmp.Or(string(value.Level), "good")
 	}
 	// The agent needs a moment to publish a problem, and a frozen node publishes nothing.

@@ -95,7 +95,9 @@ func bans(nodes ...string) func(*machine) {
 // waitsForDB3 is the state after Corosync has lost db3, which had the floating IP, while its fencing fails.
 func waitsForDB3(m *machine) {
 	lose(m, "db3", `online="false" unclean="true"`)
-	m.Nodes["db2"].Attributes["vip-waiting"] = "holder:db3"
+	m.Nodes["db3"].Role, m.Nodes["db2"].Attributes["vip-waiting"] = "Promoted", "holder:db3"
+	// Pacemaker lists the resource on both nodes, in any order.
+	m.Holders["vip"], m.More = "db3", `<resources><resource id="vip" role="Started" active="true" managed="true"><node name="db2"/></resource></resources>`
 }
 
 func TestFloatingIPsInJSON(t *testing.T) {
