@@ -7,13 +7,13 @@ func combined() []Fault {
 	return []Fault{moveToLaggingNode(), takeoverByLaggingNode(), unfencedHolder()}
 }
 
-// moveToLaggingNode returns a planned move to a server that applies no writes. The pause lets it fall behind.
+// moveToLaggingNode returns a planned move to a server that applies no writes. In the pause, it falls behind and reports this.
 func moveToLaggingNode() Fault {
 	return Fault{
 		Name:        "move-to-lagging-node",
 		Description: "A client holds a global read lock on a node without the floating IP, and an administrator moves the floating IP to this node.",
 		Expected:    "The floating IP moves. Clients wait until the lock ends, 3 s after the move, and the server has caught up. No client reads old data." + noLoss,
-		Inject:      []Step{scriptStep(Other, lockServer), scriptStep(Holder, moveAddress).withPause(300 * time.Millisecond)},
+		Inject:      []Step{scriptStep(Other, lockServer), scriptStep(Holder, moveAddress+waitSettled(SettleLimit)).withPause(3 * time.Second)},
 		Undo:        []Step{scriptStep(Other, unlockServer), scriptStep(Holder, clearMove)},
 		Hold:        3 * time.Second, UndoFirst: true,
 	}
