@@ -33,14 +33,16 @@ var allowedImports = map[string][]string{
 	"agents/galera/mariadb":            {"internal/fitness", "agents/internal/localdb", "internal/wsrep", "agents/internal/arbitrator", "internal/atomicfile", "internal/proc"},
 	"agents/announce":                  {"agents/internal/clients", "agents/internal/lan"},
 	"agents/arbitrator":                {"internal/crm", "agents/internal/", "agents/galera/mariadb", "crmbridge/pacemaker"},
-	"agents/ipaddr2":                   {"ocf", "agents/ipaddr2/", "internal/crm", "agents/internal/clients", "agents/internal/degraded", "agents/internal/lan", "agents/internal/lease", "agents/internal/localdb", "agents/internal/longpoll", "internal/wsrep"},
+	"agents/ipaddr2":                   {"ocf", "agents/ipaddr2/", "internal/crm", "agents/internal/", "cib", "internal/wsrep"},
 	"agents/notify":                    {"agents/internal/lease", "internal/proc"},
-	"agents/takeover":                  {"cib", "internal/atomicfile", "internal/crm", "internal/fitness", "agents/takeover/", "agents/internal/"},
+	"agents/takeover":                  {"cib", "internal/atomicfile", "internal/crm", "internal/fitness", "internal/wsrep", "crmbridge/corosync", "agents/galera/mariadb", "agents/galera/monitor", "agents/takeover/", "agents/internal/"},
 	"agents/takeover/decide":           {},
 	"agents/takeover/share":            {"agents/internal/clients", "agents/internal/lan", "crmbridge/corosync"},
 	"agents/ipaddr2/plan":              {},
 	"agents/internal":                  {},
 	"internal/crm":                     {"cib", "crmbridge/pacemaker", "crmbridge/qb"},
+	"agents/internal/admission":        {"agents/internal/lease", "agents/internal/localdb", "internal/wsrep"},
+	"agents/internal/floating":         {"cib", "internal/crm"},
 	"agents/internal/degraded":         {"ocf", "internal/crm"},
 	"agents/internal/longpoll":         {"ocf"},
 	"cmd/holdfast-backup":              {"internal/cli", "crmbridge/backup", "internal/backup/", "internal/program"},
@@ -106,7 +108,7 @@ var allowedImports = map[string][]string{
 // purePackages make decisions and do no I/O, so that tests need no cluster.
 var purePackages = []string{
 	"internal/backup/catalog", "agents/galera/bootstrap", "agents/ipaddr2/plan", "crmbridge/incident", "crmbridge/sla", "crmbridge/health",
-	"internal/fitness", "agents/takeover/decide",
+	"internal/fitness", "agents/takeover/decide", "agents/internal/floating",
 	"internal/cluster/state", "internal/cluster/step", "internal/cluster/plan", "internal/cluster/change", "internal/cluster/check", "internal/cluster/status",
 }
 

@@ -197,6 +197,10 @@ type Host interface {
 	PrepareDirectory(path, user, group string) error
 	// MayWriteFile reports whether path is a regular file to which the user may be able to write.
 	MayWriteFile(path, user string) bool
+	// PublishSocket stores the path of the server's socket for the programs that move floating IPs.
+	PublishSocket(socket string) error
+	// NotifyService returns when holdfast-takeover.service has set whether the server's new sessions wait.
+	NotifyService() error
 	// StartAction runs an action of this agent in the background, with the same parameters.
 	StartAction(action string) error
 	// IsServerUpgrading reports whether dpkg is installing the server's package.

@@ -273,6 +273,9 @@ func (f *fakeHost) Directory(path string) bool   { return !f.n.missing[path] }
 func (f *fakeHost) User(name string) bool        { return !f.n.missing["user "+name] }
 func (f *fakeHost) Group(name string) bool       { return !f.n.missing["group "+name] }
 
+func (f *fakeHost) PublishSocket(string) error { return nil }
+func (f *fakeHost) NotifyService() error       { return nil }
+
 // PrepareDirectory returns an error for a directory that the test has set as read-only, and creates none.
 func (f *fakeHost) PrepareDirectory(path, user, _ string) error {
 	if f.n.readOnly[path] {

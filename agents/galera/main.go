@@ -5,7 +5,10 @@ import (
 	"runtime"
 
 	"holdfast/agents/galera/mariadb"
+	"holdfast/agents/galera/monitor"
+	"holdfast/agents/internal/admission"
 	"holdfast/agents/internal/degraded"
+	"holdfast/agents/internal/lease"
 	"holdfast/agents/internal/longpoll"
 	"holdfast/internal/crm"
 	"holdfast/ocf"
@@ -19,7 +22,7 @@ func main() {
 		degraded.Watch(os.Args, crm.New())
 		return
 	}
-	const stateDirectory = "/run/holdfast"
+	const stateDirectory = lease.Directory
 	a := &agent{newDeps: newDeps}
 	definition := agentDefinition(a)
 	longpoll.Extend(definition, stateDirectory, longpoll.Resource{
@@ -41,7 +44,7 @@ func newDeps(s settings) deps {
 		cluster: crm.New(),
 		files:   &mariadb.Files{Datadir: s.datadir, RedoLogDir: s.redoLogDir},
 		host:    host{},
-		clock:   clock{},
+		clock:   monitor.SystemClock{},
 		journal: mariadb.Journal{},
 	}
 }
@@ -56,4 +59,14 @@ func (host) StartAction(action string) error {
 		return err
 	}
 	return crm.StartDetached(nil, program, action)
+}
+
+// PublishSocket implements Host.
+func (host) PublishSocket(socket string) error {
+	return admission.Server{Directory: lease.Directory}.SetSocket(socket)
+}
+
+// NotifyService implements Host.
+func (host) NotifyService() error {
+	return lease.Send(lease.Socket, []string{lease.SessionsMessage}, 3*admission.Timeout) // the service may have to start
 }

@@ -29,6 +29,9 @@ func (c *call) monitor(ctx context.Context) (ocf.Code, error) {
 		c.log.Warn("Corosync delays the changes of attributes; the next monitor checks them", "error", err)
 		code, err = ocf.Success, nil
 	}
+	if code == ocf.RunningPromoted {
+		_ = c.host.PublishSocket(c.socket) // for a server that no promote has started; the next monitor tries again
+	}
 	c.degradedReason = cmp.Or(c.alarm, c.degradedReason)
 	if c.isPromotedMonitor() {
 		err = c.repeatHangStatus(err)

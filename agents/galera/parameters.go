@@ -89,6 +89,9 @@ func clusterParameters() []ocf.Parameter {
 		{Name: "release_slow_node", Type: ocf.Boolean, Default: "true", Short: "Let the other nodes go on without a slow one",
 			Long: "If this server pauses the writes of the cluster for a second, and the other nodes are a fit majority, it stops its flow control. " +
 				"It is unfit until it has caught up. With false, all nodes wait for the slowest one."},
+		{Name: "fresh_reads", Type: ocf.Boolean, Default: "true", Short: "Let reads on every node see all acknowledged writes",
+			Long: "On each node without the floating IP for writing, holdfast-takeover.service sets wsrep_sync_wait=7, so that a statement " +
+				"waits until the server has caught up. With false, reads there are faster, and can miss acknowledged writes."},
 		{Name: "short_wait", Type: ocf.Boolean, Default: "true", Short: "Exclude a dead server sooner",
 			Long: "If the server of a peer dies, the monitor lowers evs.suspect_timeout for a moment, so that commits continue sooner. " +
 				"With false, commits wait for the whole evs.suspect_timeout."},

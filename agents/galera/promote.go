@@ -148,5 +148,9 @@ func (c *call) completePromotion(ctx context.Context) error {
 	if err := c.saved.enterPhase(member); err != nil {
 		return err
 	}
+	// A load balancer uses a promoted server at once.
+	if err := errors.Join(c.host.PublishSocket(c.socket), c.host.NotifyService()); err != nil {
+		c.log.Warn("clients of this node's own address may read old data; see systemctl status holdfast-takeover.socket", "error", err)
+	}
 	return c.makePromotable(ctx)
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"holdfast/agents/internal/admission"
 	"holdfast/agents/ipaddr2/plan"
 	"holdfast/ocf"
 )
@@ -16,7 +17,9 @@ type agent struct {
 	state     runState
 	cluster   cluster
 	server    server
-	database  database
+	admission admission.Server
+	// serverTimeout limits the statements of one change of the sessions.
+	serverTimeout time.Duration
 }
 
 // agentDefinition returns the meta-data of the agent and the table of its actions.

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"net"
@@ -128,4 +129,9 @@ func startProcess(path string, args, env []string, file int) error {
 		return fmt.Errorf("start %s: %w", path, err)
 	}
 	return nil
+}
+
+// IsAnswered implements [announcer].
+func (announceProgram) IsAnswered(ctx context.Context, ip netip.Addr, wait time.Duration) bool {
+	return lan.IsAnswered(ctx, ip, wait)
 }

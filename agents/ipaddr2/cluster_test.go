@@ -2,7 +2,9 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -13,32 +15,37 @@ import (
 	"testing"
 	"time"
 
+	"github.com/beevik/etree"
 	"github.com/vishvananda/netns"
 
+	"holdfast/agents/internal/admission"
 	"holdfast/internal/crm"
 	"holdfast/ocf"
 )
 
 // testCluster has three nodes, each with a server, and a client. Of Pacemaker, it has only the node
-// attributes.
+// attributes and a small CIB.
 type testCluster struct {
 	testNetwork
 	nodes []*testNode
 
-	mu         sync.Mutex                   // protects the fields below
-	attributes map[string]map[string]string // private attributes, by name and node
-	notPrimary error                        // the result of CheckPrimary on all nodes
-	notPlanned error                        // the result of CheckPlannedMove on all nodes
+	mu          sync.Mutex                   // protects the fields below
+	attributes  map[string]map[string]string // private attributes, by name and node
+	notPrimary  error                        // the result of CheckPrimary on all nodes
+	notPlanned  error                        // the result of CheckPlannedMove on all nodes
+	isColocated bool                         // the floating IP follows a server
+	lostHolder  string                       // a node that Corosync has lost with the floating IP
+	peers       []string                     // the result of Peers on all nodes
 }
 
 // testNode is a node, and the agent's connection to its server and to Pacemaker.
 type testNode struct {
-	c          *testCluster
-	name       string
-	namespace  netns.NsHandle
-	kernel     kernel
-	database   database
-	background sync.WaitGroup
+	c             *testCluster
+	name          string
+	namespace     netns.NsHandle
+	kernel        kernel
+	serverTimeout time.Duration
+	background    sync.WaitGroup
 }
 
 // CheckPrimary returns notPrimary, by default none.
@@ -46,6 +53,38 @@ func (n *testNode) CheckPrimary() error {
 	n.c.mu.Lock()
 	defer n.c.mu.Unlock()
 	return n.c.notPrimary
+}
+
+func (n *testNode) admission() admission.Server {
+	return admission.Server{Directory: "/run/holdfast/" + n.name}
+}
+
+func (n *testNode) Exists() bool { return true }
+
+func (n *testNode) NotifyService() error { return errors.New("the test has no service") }
+
+func (n *testNode) Peers(context.Context) ([]string, error) { return n.c.peers, nil }
+
+func (n *testNode) Request(_ context.Context, ch crm.Change) error {
+	n.c.setAttribute(ch)
+	return nil
+}
+
+// CIB has the floating IP, an address for reading, and the servers.
+func (n *testNode) CIB(context.Context) (*etree.Element, error) {
+	constraints, status := "", ""
+	if n.c.isColocated {
+		constraints = `<rsc_colocation id="a" rsc="vip" with-rsc="galera" score="INFINITY"/><rsc_colocation id="b" rsc="reader-1" with-rsc="galera" score="INFINITY"/>`
+	}
+	if n.c.lostHolder != "" {
+		status = fmt.Sprintf(`<node_state id="1" uname=%q in_ccm="false" crmd="offline"><lrm id="1"><lrm_resources><lrm_resource id="vip">
+			<lrm_rsc_op id="vip_last_0" operation="start" interval="0" call-id="5" op-status="0" rc-code="0"/></lrm_resource></lrm_resources></lrm></node_state>`, n.c.lostHolder)
+	}
+	d := etree.NewDocument()
+	err := d.ReadFromString(`<cib admin_epoch="0" epoch="1" num_updates="0"><configuration><resources><primitive id="galera" provider="holdfast" type="galera"/>
+		<primitive id="vip" provider="holdfast" type="IPaddr2"><instance_attributes id="v"><nvpair id="ip" name="ip" value="` + floatingIP + `"/></instance_attributes></primitive>
+		<primitive id="reader-1" provider="holdfast" type="IPaddr2"/></resources><constraints>` + constraints + `</constraints></configuration><status>` + status + `</status></cib>`)
+	return d.Root(), err
 }
 
 // IsWanted always returns true.
@@ -157,7 +196,7 @@ func serveEcho(server net.Listener, name string) {
 // agent returns the agent of the node.
 func (n *testNode) agent() *agent {
 	return &agent{
-		kernel: n.kernel, cluster: n, server: n, database: n.database, state: runDirectory{"/run/holdfast/" + n.name},
+		kernel: n.kernel, cluster: n, server: n, admission: n.admission(), serverTimeout: cmp.Or(n.serverTimeout, time.Minute), state: runDirectory{"/run/holdfast/" + n.name},
 		announcer: announceProgram{path: n.c.announce, directory: "/run/holdfast/" + n.name},
 	}
 }
@@ -167,13 +206,14 @@ func (n *testNode) run(t *testing.T, want ocf.Code, action string, params ...str
 	t.Helper()
 	env := map[string]string{
 		"OCF_RESKEY_ip": floatingIP, "OCF_RESKEY_arp_late": "0", "OCF_RESKEY_end_connections": "true",
-		"OCF_RESOURCE_INSTANCE": "vip", "OCF_RESKEY_CRM_meta_on_node": n.name, "OCF_RESKEY_CRM_meta_interval": "1000",
+		"OCF_RESKEY_CRM_meta_on_node": n.name, "OCF_RESKEY_CRM_meta_interval": "1000",
 		"OCF_RESKEY_CRM_meta_timeout": "300000",
 	}
 	for _, p := range params {
 		name, value, _ := strings.Cut(p, "=")
 		env["OCF_RESKEY_"+name] = value
 	}
+	env["OCF_RESOURCE_INSTANCE"] = cmp.Or(env["OCF_RESKEY_instance"], "vip")
 	if action == "probe" {
 		action, env["OCF_RESKEY_CRM_meta_interval"] = "monitor", "0"
 	}

@@ -22,7 +22,7 @@ const (
 
 // sockets returns the TCP sockets that have ip as their own address, but not those that listen or are in the
 // state TIME-WAIT. It also reads IPv6 sockets for an IPv4 address, because a server that listens on [::] has
-// its IPv4 connections there. Sockets that change meanwhile may be missing. The zero ip stands for all addresses.
+// its IPv4 connections there. Sockets that change meanwhile may be missing.
 func sockets(ip netip.Addr) ([]*netlink.Socket, error) {
 	var found []*netlink.Socket
 	for _, family := range []uint8{unix.AF_INET, unix.AF_INET6} {
@@ -34,7 +34,7 @@ func sockets(ip netip.Addr) ([]*netlink.Socket, error) {
 			return nil, fmt.Errorf("list the connections of %s: %w", ip, err)
 		}
 		for _, s := range all {
-			if (!ip.IsValid() || convertIP(s.ID.Source) == ip) && s.State != tcpListen && s.State != tcpTimeWait {
+			if convertIP(s.ID.Source) == ip && s.State != tcpListen && s.State != tcpTimeWait {
 				found = append(found, s)
 			}
 		}

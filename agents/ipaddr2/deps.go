@@ -7,6 +7,8 @@ import (
 	"net/netip"
 	"time"
 
+	"github.com/beevik/etree"
+
 	"holdfast/agents/ipaddr2/plan"
 	"holdfast/internal/crm"
 )
@@ -47,7 +49,6 @@ type kernel interface {
 	// true, and returns them. The clients get no reset if the node does not have the address any more.
 	EndConnections(ip netip.Addr, isSelected func(connection) bool) ([]connection, error)
 	// Connections returns the TCP connections of the address on this node that the server has not closed.
-	// The zero address stands for all addresses of the node.
 	Connections(ip netip.Addr) ([]connection, error)
 	// RefuseConnections refuses new TCP connections to the address for at most lifetime. Meanwhile, the
 	// IPv4 clients of ended connections get no reset.
@@ -78,6 +79,10 @@ type cluster interface {
 	// CheckPlannedMove returns nil if Pacemaker stops resource on node only to move it to another
 	// node, and both nodes have a healthy server.
 	CheckPlannedMove(ctx context.Context, node, resource string) error
+	// CIB returns the <cib> element of this node's CIB.
+	CIB(ctx context.Context) (*etree.Element, error)
+	// Request sends a change of a transient attribute, and does not wait for it.
+	Request(ctx context.Context, change crm.Change) error
 	// Private returns the values of a private node attribute by node.
 	Private(ctx context.Context, name string) (map[string]string, error)
 	// SetPrivate changes a private node attribute. The value "" deletes it.
@@ -94,6 +99,8 @@ type announcer interface {
 	// FindHolder returns the hardware address of another machine that has ip, or "" if none
 	// replies in the given time.
 	FindHolder(link string, ip netip.Addr, wait time.Duration) (string, error)
+	// IsAnswered reports whether a machine answers for ip in the given time.
+	IsAnswered(ctx context.Context, ip netip.Addr, wait time.Duration) bool
 	// ResetClients resets the clients of ended connections in the background, as soon as a node has
 	// the address again.
 	ResetClients(link string, ended []connection) error
@@ -111,10 +118,18 @@ type runState interface {
 	MarkReleased(instance string) error
 	// ReleaseAge returns the time since MarkReleased, or since holdfast-takeover.service has confirmed it.
 	ReleaseAge(instance string) (age time.Duration, isReleased bool)
-	// SetStarted stores whether Pacemaker runs the instance here with an early takeover, and undoes MarkReleased.
+	// SetStarted stores whether Pacemaker runs the instance here and it follows a server, and undoes MarkReleased.
 	SetStarted(instance string, isStarted bool) error
 	// IsStarted returns what SetStarted has stored.
 	IsStarted(instance string) bool
+	// SetWait stores why the instance has no address although Pacemaker runs it here; "" if it does not wait.
+	SetWait(instance, reason string) error
+	// RenewWait stores that another machine has answered for the address of an instance that waits.
+	RenewWait(instance string)
+	// Wait returns what SetWait has stored, and the time since then or since RenewWait.
+	Wait(instance string) (reason string, silence time.Duration)
+	// Servers returns the names of the servers by node, as holdfast-takeover.service remembers them.
+	Servers() map[string]string
 	// ScheduleSecondBurst stores when the second burst of announcements is due.
 	ScheduleSecondBurst(instance string, at time.Time) error
 	// SecondBurstDue reports whether the second burst is due, and if so, deletes the time.

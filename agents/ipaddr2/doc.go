@@ -9,9 +9,6 @@
 //
 // With end_connections, the new node also resets the clients of a node that has lost its power: clients.go.
 //
-// With drain_timeout, open transactions finish before a planned move: drain.go. Start waits until the server
-// has applied the writes of the old node: catch_up.go. database.go has the statements of both.
-//
-// With hand_over, open connections continue on the old node after a planned move: handover.go and
-// forwarding.go. DESIGN.md has the invariants.
+// An address that follows a server of ocf:holdfast:galera obeys the rules of DESIGN.md: admit.go before it is added,
+// drain.go and withdraw.go when it is removed. lease.go has the actions of holdfast-takeover.service.
 package main

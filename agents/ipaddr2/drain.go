@@ -2,23 +2,15 @@ package main
 
 import (
 	"context"
-	"errors"
-	"maps"
 	"net/netip"
-	"slices"
 	"time"
 
 	"holdfast/agents/ipaddr2/plan"
 	"holdfast/ocf"
 )
 
-// This file has the part of a planned move with one writer on the node that loses the address. catch_up.go has that
-// on the new node, and DESIGN.md explains both.
-
 const (
 	drainPoll = 10 * time.Millisecond
-	// killTimeout limits killSessions, which normally takes some milliseconds.
-	killTimeout = time.Second
 	// refusalReserve is how long the node refuses connections after drain_timeout if the stop is killed.
 	refusalReserve = 2 * time.Second
 )
@@ -33,11 +25,11 @@ func limitWait(ctx context.Context, limit time.Duration) (context.Context, conte
 }
 
 // drain lets the open transactions of the clients of the floating IP finish before a planned move. It returns the
-// connections that it has ended meanwhile, whose clients still need a reset. isPlanned is false if the drain is
-// off, or the move is not planned. drain only logs errors, because stop has to continue.
-func (a *agent) drain(ctx context.Context, req *ocf.Request, s settings) (ended []connection, isPlanned bool) {
+// connections that it has ended meanwhile, whose clients still need a reset. It only
+// logs errors, because stop has to continue.
+func (a *agent) drain(ctx context.Context, req *ocf.Request, s settings) (ended []connection) {
 	if s.drain == 0 {
-		return nil, false
+		return nil
 	}
 	err := a.server.CheckPrimary()
 	if err == nil {
@@ -45,7 +37,7 @@ func (a *agent) drain(ctx context.Context, req *ocf.Request, s settings) (ended 
 	}
 	if err != nil {
 		req.Log.Info("not waiting for open transactions", "reason", err)
-		return nil, false
+		return nil
 	}
 	ctx, cancel := limitWait(ctx, s.drain)
 	defer cancel()
@@ -53,10 +45,10 @@ func (a *agent) drain(ctx context.Context, req *ocf.Request, s settings) (ended 
 	mustWait, err := a.readDrain(ctx, ip, progress)
 	if err != nil {
 		req.Log.Warn("not waiting for open transactions", "error", err)
-		return nil, true
+		return nil
 	}
 	if countOpen(mustWait) == 0 {
-		return nil, true
+		return nil
 	}
 	if err := a.kernel.RefuseConnections(ctx, ip, s.drain+refusalReserve); err != nil {
 		req.Log.Warn("could not refuse new connections while open transactions finish", "error", err)
@@ -68,7 +60,7 @@ func (a *agent) drain(ctx context.Context, req *ocf.Request, s settings) (ended 
 		}
 		if mustWait = next; countOpen(mustWait) == 0 {
 			req.Log.Info("open transactions have finished", "address", ip)
-			return ended, true
+			return ended
 		}
 		if countOpen(mustWait) < len(mustWait) {
 			// Otherwise these clients would begin transactions. After an error, endConnections tries it again.
@@ -80,7 +72,7 @@ func (a *agent) drain(ctx context.Context, req *ocf.Request, s settings) (ended 
 		}
 	}
 	req.Log.Info("transactions that are still open are rolled back", "address", ip, "count", countOpen(mustWait))
-	return ended, true
+	return ended
 }
 
 // readDrain returns the result of [plan.Drain.Next] for the present clients of ip.
@@ -89,7 +81,7 @@ func (a *agent) readDrain(ctx context.Context, ip netip.Addr, progress plan.Drai
 	if err != nil || len(open) == 0 {
 		return nil, err
 	}
-	sessions, err := a.database.sessions(ctx, true)
+	sessions, err := a.readSessions(ctx)
 	return progress.Next(sessions, clientsOf(open)), err
 }
 
@@ -110,35 +102,6 @@ func clientsOf(connections []connection) plan.Clients {
 		clients.Add(c.client)
 	}
 	return clients
-}
-
-// killSessions kills the sessions of ended connections, and waits until none of them can commit.
-func (a *agent) killSessions(ctx context.Context, ended []connection) error {
-	if len(ended) == 0 {
-		return nil
-	}
-	ctx, cancel := limitWait(ctx, killTimeout)
-	defer cancel()
-	connected, err := a.kernel.Connections(netip.Addr{})
-	if err != nil {
-		return err
-	}
-	refused := map[uint64]error{}
-	for endedClients, connectedClients := clientsOf(ended), clientsOf(connected); ; time.Sleep(time.Millisecond) {
-		sessions, err := a.database.sessions(ctx, false)
-		if err != nil {
-			return err
-		}
-		ids := plan.SessionsToKill(sessions, endedClients, connectedClients)
-		if ids = slices.DeleteFunc(ids, func(id uint64) bool { return refused[id] != nil }); len(ids) == 0 {
-			return errors.Join(slices.Collect(maps.Values(refused))...)
-		}
-		more, err := a.database.kill(ctx, ids)
-		if err != nil {
-			return err
-		}
-		maps.Copy(refused, more)
-	}
 }
 
 // nftTimeout limits the removal of the rules of a drain, which normally takes some milliseconds.

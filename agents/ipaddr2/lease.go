@@ -3,14 +3,14 @@ package main
 import (
 	"context"
 	"errors"
-	"syscall"
+	"time"
 
 	"holdfast/agents/internal/lease"
 	"holdfast/agents/ipaddr2/plan"
 	"holdfast/ocf"
 )
 
-// This file has the actions of the early takeover. holdfast-takeover.service decides when they run
+// This file has the actions that change an address without Pacemaker. holdfast-takeover.service decides when they run
 // (agents/takeover/DESIGN.md). Pacemaker can start or stop the resource at the same time, so each action reads and
 // changes the address under the lock of the instance.
 
@@ -33,8 +33,7 @@ func (a *agent) leaseActions() []ocf.Action {
 }
 
 // takeLease adds the address for lease.Lifetime, or renews it. Each call announces it, because the old node can
-// still answer requests for it. The server needs no time to catch up: it has reported the view without the old node
-// after all writes of that node.
+// still answer requests for it. It fails if the rules do not allow the address.
 func (a *agent) takeLease(ctx context.Context, req *ocf.Request, s settings) error {
 	unlock := a.state.Lock(ctx, req.Instance)
 	defer unlock()
@@ -51,12 +50,18 @@ func (a *agent) takeLease(ctx context.Context, req *ocf.Request, s settings) err
 	options.lifetime, options.preferred = lease.Lifetime, 0
 	// The kernel would give the lifetime also to the IPv6 route of the node's own network.
 	options.noDAD, options.noPrefixRoute = true, options.noPrefixRoute || s.wanted.IP.Is6()
-	if err := a.kernel.AddAddress(place.Address(label), options); err != nil {
+	add := func() error { return a.kernel.AddAddress(place.Address(label), options) }
+	if isRenewal {
+		err := add()
+		a.sendAnnouncements(ctx, req, place, s.announce, announcement{kind: refresh, count: min(1, s.announce.count)})
 		return err
 	}
-	if isRenewal {
-		a.sendAnnouncements(ctx, req, place, s.announce, announcement{kind: refresh, count: min(1, s.announce.count)})
-		return nil
+	now, err := a.readSituation(ctx, req, s)
+	if err == nil {
+		err = a.admit(ctx, req, s, now, add)
+	}
+	if err != nil {
+		return err
 	}
 	a.sendAnnouncements(ctx, req, place, s.announce, announcement{kind: afterStart, count: s.announce.count})
 	a.resetClientsOfLostNode(ctx, req, s, place.Link.Name)
@@ -91,19 +96,28 @@ func (a *agent) release(ctx context.Context, req *ocf.Request, s settings) error
 	if len(steps) == 0 && !a.state.IsStarted(req.Instance) {
 		return nil // Pacemaker has stopped it
 	}
+	if len(steps) == 0 && a.isWithheld(req) { // it has no clients
+		return errors.Join(a.state.MarkReleased(req.Instance), a.storeWait(ctx, req, ""))
+	}
 	// The address must also go without the file, because another node takes it.
 	return errors.Join(a.state.MarkReleased(req.Instance), a.dropAddress(ctx, req, s, steps))
 }
 
-// restore adds a released address again, unless Pacemaker has stopped or started the resource since.
+// restore adds an address that is released or waits, unless Pacemaker has stopped or started the resource since.
 func (a *agent) restore(ctx context.Context, req *ocf.Request, s settings) error {
 	unlock := a.state.Lock(ctx, req.Instance)
 	defer unlock()
-	if _, isReleased := a.state.ReleaseAge(req.Instance); !isReleased {
+	if !a.isWithheld(req) {
 		return nil
 	}
-	s.catchUp = 0 // the server waits for this action, and no other node had the address
 	return a.addAddress(ctx, req, s)
+}
+
+// isWithheld reports whether Pacemaker runs the resource on this node, but the node has released the address or waits for it.
+func (a *agent) isWithheld(req *ocf.Request) bool {
+	_, isReleased := a.state.ReleaseAge(req.Instance)
+	reason, _ := a.state.Wait(req.Instance)
+	return isReleased || reason != ""
 }
 
 // dropAddress removes the address at once with the steps of plan.StopSteps, and ends its connections and their sessions.
@@ -114,10 +128,8 @@ func (a *agent) dropAddress(ctx context.Context, req *ocf.Request, s settings, s
 	if len(steps) > 0 {
 		link = steps[0].Address.Link
 	}
-	ended := a.endConnections(req, s, link, nil)
-	if err := a.killSessions(ctx, ended); err != nil && !errors.Is(err, syscall.ECONNREFUSED) {
-		req.Log.Warn("could not kill all sessions of the floating IP; their running statements can still commit", "error", err)
-	}
+	removed := time.Now()
+	a.endSessions(ctx, req, a.endConnections(req, s, link, nil), removed)
 	return err
 }
 

@@ -4,8 +4,9 @@ package main
 import (
 	"os"
 
+	"holdfast/agents/internal/admission"
 	"holdfast/agents/internal/degraded"
-	"holdfast/agents/internal/localdb"
+	"holdfast/agents/internal/lease"
 	"holdfast/agents/internal/longpoll"
 	"holdfast/internal/crm"
 	"holdfast/internal/wsrep"
@@ -25,14 +26,17 @@ func main() {
 		degraded.Watch(os.Args, crm.New())
 		return
 	}
-	const stateDirectory = "/run/holdfast"
+	const stateDirectory = lease.Directory
+	server := admission.Server{Directory: stateDirectory}
 	a := &agent{
 		kernel:    netlinkKernel{},
 		announcer: announceProgram{path: announce, directory: stateDirectory},
 		state:     runDirectory{path: stateDirectory},
 		cluster:   crm.New(),
-		server:    serverFiles{status: wsrep.DefaultStatusFile, pid: "/run/mysqld/mysqld.pid"},
-		database:  database{socket: localdb.DefaultSocket},
+		server:    localServer{Server: server, status: wsrep.DefaultStatusFile, pid: "/run/mysqld/mysqld.pid"},
+		admission: server,
+
+		serverTimeout: admission.Timeout,
 	}
 	definition := agentDefinition(a)
 	longpoll.Extend(definition, stateDirectory, longpoll.Resource{Healthy: ocf.Success, Watch: a.watch, Check: a.monitorAndRestore})

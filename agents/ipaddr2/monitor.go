@@ -21,6 +21,9 @@ const exclusionTime = time.Second
 // Pacemaker wants it on this node, it adds the address again and announces it. It reports an error, such as a
 // link that is down, only if the error is still there after linkDownTolerance.
 func (a *agent) monitorAndRestore(ctx context.Context, req *ocf.Request) (ocf.Code, error) {
+	if reason, _ := a.state.Wait(req.Instance); reason != "" && !req.Probe() && req.Meta.Get("role") != "Stopped" {
+		return ocf.Success, a.monitorWait(ctx, req)
+	}
 	code, err := a.monitor(ctx, req)
 	if err != nil && ocf.CodeOf(err) != ocf.Degraded { // for example, the link is down
 		if req.Params.Bool("early_takeover") {
@@ -47,6 +50,15 @@ func (a *agent) monitorAndRestore(ctx context.Context, req *ocf.Request) (ocf.Co
 	return ocf.Success, nil
 }
 
+// monitorWait adds an address that waits, if the rules allow it now. holdfast-takeover.service normally does this earlier.
+func (a *agent) monitorWait(ctx context.Context, req *ocf.Request) error {
+	s, err := a.readSettings(req)
+	if err != nil || !a.isWanted(ctx, req) {
+		return err
+	}
+	return a.restore(ctx, req, s)
+}
+
 // monitor returns NotRunning if this node does not have the address on the right interface or,
 // with check_link_status, if the interface is down or has no carrier. It also sends due
 // announcements. A probe only looks for the address (probe).
@@ -63,9 +75,9 @@ func (a *agent) monitor(ctx context.Context, req *ocf.Request) (ocf.Code, error)
 	case req.Probe():
 		defer a.state.Lock(ctx, req.Instance)()
 		code, err := a.probe(ctx, s)
-		// A released address counts as stopped, so the service must not restore it.
-		isStarted := err == nil && code == ocf.Success && req.Params.Bool("early_takeover")
-		return code, errors.Join(err, a.state.SetStarted(req.Instance, isStarted))
+		// An address that is released or waits counts as stopped, so the service must not add it.
+		isStarted := err == nil && code == ocf.Success && a.followsServer(ctx, req, s)
+		return code, errors.Join(err, a.storeWait(ctx, req, ""), a.state.SetStarted(req.Instance, isStarted))
 	case err != nil:
 		return 0, err
 	}

@@ -10,6 +10,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/beevik/etree"
+
 	"holdfast/agents/ipaddr2/plan"
 	"holdfast/ocf"
 )
@@ -21,6 +23,9 @@ type fakeCluster struct {
 	needsSuccess bool
 	err          error
 }
+
+// CIB has no server.
+func (fakeCluster) CIB(context.Context) (*etree.Element, error) { return etree.NewElement("cib"), nil }
 
 // IsWanted returns the fixed answer.
 func (f fakeCluster) IsWanted(context.Context, string, string) (bool, error) {

@@ -21,6 +21,7 @@ import (
 	"github.com/vishvananda/netns"
 	"golang.org/x/sys/unix"
 
+	"holdfast/agents/internal/admission"
 	"holdfast/agents/internal/localdb"
 	"holdfast/agents/internal/localdb/localdbtest"
 	"holdfast/ocf"
@@ -40,23 +41,42 @@ func newDrainCluster(t *testing.T, floating string) drainCluster {
 		params: []string{"ip=" + floating, "nodad=true", "drain_timeout=100000"},
 	}
 	c.onClient(t, func() { ip(t, "-6 addr add 2001:db8:1234::9/64 dev switch nodad") })
-	c.nodes[0].database.socket = localdbtest.Start(t, "--port=3307", "--skip-name-resolve", "--max-connections=2500")
+	socket := localdbtest.Start(t, "--port=3307", "--skip-name-resolve", "--max-connections=2500")
+	for _, n := range c.nodes { // the other nodes only need a server that answers
+		n.setSocket(t, socket)
+	}
 	c.query(t, "CREATE TABLE app.t (id INT PRIMARY KEY)")
-	if out := c.nodes[0].run(t, ocf.Success, "start", c.params...); strings.Contains(out, "old data") {
+	c.nodes[0].run(t, ocf.Success, "stop")
+	c.isColocated = true
+	if out := c.nodes[0].run(t, ocf.Success, "start", append(c.params, "catch_up_timeout=60000")...); strings.Contains(out, "not caught up") {
 		t.Errorf("the causal read has failed: %s", out)
 	}
 	return c
 }
 
-// query runs a statement as the administrator, and returns the values of its result, separated by blanks.
-func (c drainCluster) query(t *testing.T, statement string) string {
+func (n *testNode) setSocket(t *testing.T, socket string) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	if err := n.admission().SetSocket(socket); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// openLocal opens a session of the administrator on the socket.
+func (c drainCluster) openLocal(t *testing.T) *localdb.Conn {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 	defer cancel()
-	conn, err := localdb.Open(ctx, c.nodes[0].database.socket)
+	conn, err := localdb.Open(ctx, c.nodes[0].admission().Socket())
 	if err != nil {
 		t.Fatal(err)
 	}
+	return conn
+}
+
+// query runs a statement as the administrator, and returns the values of its result, separated by blanks.
+func (c drainCluster) query(t *testing.T, statement string) string {
+	t.Helper()
+	conn := c.openLocal(t)
 	defer conn.Close()
 	rows, err := conn.Query(statement)
 	if err != nil {
@@ -175,10 +195,10 @@ func TestDrain(t *testing.T) {
 			if out := <-stopped; !strings.Contains(out, "open transactions have finished") || strings.Contains(out, "could not") {
 				t.Errorf("stop has logged: %s", out)
 			}
-			if err := direct.exec("COMMIT"); err != nil {
-				t.Errorf("the client of the node's own address cannot commit: %v", err)
+			if direct.exec("COMMIT") == nil {
+				t.Error("the client of the node's own address, such as a load balancer, has committed after the stop")
 			}
-			if rows := c.query(t, "SELECT id FROM app.t"); rows != "1 2 3" {
+			if rows := c.query(t, "SELECT id FROM app.t"); rows != "1 2" {
 				t.Errorf("the table has the rows %q", rows)
 			}
 			c.nodes[1].run(t, ocf.Success, "start", c.params...)
@@ -205,17 +225,21 @@ func TestDrainTimeout(t *testing.T) {
 		}
 	}
 	// The end of its connection does not interrupt a statement that waits for a row lock.
-	direct := c.open(t, "192.168.144.1:3307", "BEGIN", "INSERT INTO t VALUES (1)")
+	local := c.openLocal(t)
+	_, beginErr := local.Query("BEGIN")
+	if _, err := local.Query("INSERT INTO app.t VALUES (1)"); err != nil || beginErr != nil {
+		t.Fatal(beginErr, err)
+	}
 	waiting := c.open(t, c.address, "SET innodb_lock_wait_timeout = 600")
 	result := make(chan error, 1)
 	go func() { result <- waiting.exec("INSERT INTO t VALUES (1)") }()
 	c.waitSessions(t, 1, "info LIKE 'INSERT%'")
 
 	out := c.nodes[0].run(t, ocf.Success, "stop", append(c.params, "drain_timeout=500")...)
-	if err := direct.exec("ROLLBACK"); err != nil {
+	if _, err := local.Query("ROLLBACK"); err != nil {
 		t.Fatal(err)
 	}
-	c.waitSessions(t, 1, "TRUE")
+	c.waitSessions(t, 0, "TRUE")
 	if rows := c.query(t, "SELECT id FROM app.t"); rows != "" {
 		t.Errorf("the rows %q were committed after the stop, which has logged: %s", rows, out)
 	}
@@ -236,52 +260,37 @@ func frozenServer(t *testing.T) *net.UnixListener {
 	return server
 }
 
-// wasDialled reports whether a connection waits at a socket.
-func wasDialled(t *testing.T, server *net.UnixListener) bool {
-	t.Helper()
-	if err := server.SetDeadline(time.Now().Add(time.Second)); err != nil {
-		t.Fatal(err)
-	}
-	conn, err := server.Accept()
-	return err == nil && conn.Close() == nil
-}
-
-// TestFrozenServer: an action succeeds although the server does not answer. After a failure, stop does not even
-// connect to the server.
+// TestFrozenServer: stop and start succeed although the server does not answer. The address then waits for the server.
 func TestFrozenServer(t *testing.T) {
 	failure := errors.New("failure")
 	for _, test := range []struct {
 		name                   string
 		notPrimary, notPlanned error
 		params                 []string
-		dialsAtStop            bool
-		dialsAtStart           bool
 	}{
-		{name: "planned move", dialsAtStop: true, dialsAtStart: true},
-		{name: "server not primary", notPrimary: failure, dialsAtStart: true},
-		{name: "server unfit", notPlanned: failure, dialsAtStart: true},
+		{name: "planned move"},
+		{name: "server not primary", notPrimary: failure},
+		{name: "server unfit", notPlanned: failure},
 		{name: "both off", params: []string{"drain_timeout=0", "catch_up_timeout=0"}},
-		{
-			name: "limits longer than the action", dialsAtStop: true, dialsAtStart: true,
-			params: []string{"drain_timeout=3600000", "catch_up_timeout=3600000", "CRM_meta_timeout=10000"},
-		},
+		{name: "limits longer than the action", params: []string{"drain_timeout=3600000", "catch_up_timeout=3600000", "CRM_meta_timeout=10000"}},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			t.Parallel()
 			c := newTestCluster(t)
-			client, server := c.connect(t), frozenServer(t)
-			c.notPrimary, c.notPlanned = test.notPrimary, test.notPlanned
-			db1 := c.nodes[0]
-			db1.database.socket = server.Addr().String()
-			params := append([]string{"drain_timeout=500"}, test.params...)
-			db1.run(t, ocf.Success, "stop", params...)
-			if got := wasDialled(t, server); got != test.dialsAtStop {
-				t.Errorf("stop connects to the server: %t", got)
+			client, db1 := c.connect(t), c.nodes[0]
+			c.notPrimary, c.notPlanned, c.isColocated = test.notPrimary, test.notPlanned, true
+			db1.serverTimeout = admission.Timeout
+			db1.setSocket(t, frozenServer(t).Addr().String())
+			db1.run(t, ocf.Success, "stop", test.params...)
+			if !db1.admission().IsFormerWriter() {
+				t.Error("stop has not left the sessions to the service")
 			}
-			out := db1.run(t, ocf.Success, "start", params...)
-			if strings.Contains(out, "clients may read old data") != test.dialsAtStart || !hasAddress(t, "eth0", floatingIP+"/24") {
-				t.Errorf("start has logged: %s", out)
+			out := db1.run(t, ocf.Success, "start", test.params...)
+			if hasAddress(t, "eth0", floatingIP+"/24") || c.attributes["vip-waiting"]["db1"] != "server" {
+				t.Errorf("the address does not wait for the server; start has logged: %s", out)
 			}
+			c.isColocated = false
+			c.nodes[1].run(t, ocf.Success, "start")
 			client.checkReset(t)
 		})
 	}
@@ -295,7 +304,7 @@ func TestCatchUpComesFirst(t *testing.T) {
 	db1 := c.nodes[0]
 	db1.run(t, ocf.Success, "stop")
 	server := frozenServer(t)
-	db1.database.socket = server.Addr().String()
+	db1.setSocket(t, server.Addr().String())
 	addresses := make(chan string, 1)
 	go func() {
 		defer close(addresses)
@@ -314,7 +323,7 @@ func TestCatchUpComesFirst(t *testing.T) {
 		t.Errorf("while start waits for the server, the node has the addresses %q", during)
 	}
 	db1.run(t, ocf.Success, "stop")
-	if out := db1.run(t, ocf.Success, "start"); strings.Contains(out, "old data") {
+	if out := db1.run(t, ocf.Success, "start"); strings.Contains(out, "WARN") || !hasAddress(t, "eth0", floatingIP+"/24") {
 		t.Errorf("without a server, start has logged: %s", out)
 	}
 }

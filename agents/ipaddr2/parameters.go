@@ -198,25 +198,23 @@ so that other programs can recognise addresses that Pacemaker manages. This para
 			Name: "end_connections", Type: ocf.Boolean, Default: "false",
 			Short: "End the connections to the address on stop",
 			Long: `Stop ends the TCP connections to the floating IP, and resets their clients as soon as a node has
-the floating IP again. After a planned move, open connections first continue (hand_over, drain_timeout). If a node loses its power,
-the next node with the floating IP resets the clients whose connections are older than half a minute. Without
-end_connections, a client notices only at its next request that the floating IP has moved, a client that waits for an
-answer waits for ever, and the server on the old node keeps the session until a timeout.`,
+the floating IP again. If a node loses its power, the next node with the floating IP resets its clients. Without
+end_connections, a client notices only at its next request that the floating IP has moved, and a client that waits for an
+answer waits for ever. The connections always end if the floating IP is colocated with ocf:holdfast:galera.`,
 		},
 		{
-			Name: "drain_timeout", Type: ocf.Integer, Default: "0", Min: ocf.AtLeast(0),
+			Name: "drain_timeout", Type: ocf.Integer, Default: "500", Min: ocf.AtLeast(0),
 			Short: "Milliseconds for open transactions before a planned move",
-			Long: `With end_connections and hand_over=0, stop waits up to this time, in milliseconds, until the open transactions
-of the clients have finished. Meanwhile the node refuses new connections. Stop then ends all connections and kills their
-sessions, so that only one server accepts writes. Stop does not wait after a failure. With 0, stop neither waits nor kills
-sessions. This parameter works only for servers that ocf:holdfast:galera manages.`,
+			Long: `Stop waits up to this time, in milliseconds, until the open transactions of the clients have finished.
+Meanwhile the node refuses new connections. Stop does not wait after a failure, or with 0. This parameter works only if
+the floating IP is colocated with ocf:holdfast:galera.`,
 		},
 		{
 			Name: "catch_up_timeout", Type: ocf.Integer, Default: "500", Min: ocf.AtLeast(0),
 			Short: "Milliseconds for the server to catch up before start",
 			Long: `Start waits up to this time, in milliseconds, until the Galera server of the node has applied the writes that
-other nodes have acknowledged. After this time or after an error, start adds the floating IP anyway, and clients may read old
-data. With 0, or on a node without a server, start does not wait.`,
+other nodes have acknowledged. Then it adds the floating IP. If that is colocated with ocf:holdfast:galera, and the server
+has not caught up, each statement of the sessions that begin meanwhile waits for the server.`,
 		},
 		{
 			Name: "early_takeover", Type: ocf.Boolean, Default: "false",

@@ -104,7 +104,7 @@ func TestStopAfterRemovedAddress(t *testing.T) {
 // TestOldStatusFile: the status file of an earlier server is ignored.
 func TestOldStatusFile(t *testing.T) {
 	directory := t.TempDir()
-	files := serverFiles{status: filepath.Join(directory, "status.json"), pid: filepath.Join(directory, "pid")}
+	files := localServer{status: filepath.Join(directory, "status.json"), pid: filepath.Join(directory, "pid")}
 	for file, text := range map[string]string{files.status: `{"status": {"state": "SYNCED"}}`, files.pid: strconv.Itoa(os.Getpid())} {
 		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 			t.Fatal(err)

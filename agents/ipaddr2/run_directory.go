@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,6 +14,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"holdfast/agents/internal/floating"
 	"holdfast/agents/internal/lease"
 	"holdfast/agents/ipaddr2/plan"
 )
@@ -61,40 +63,9 @@ func (d runDirectory) delete(file string) error {
 
 // Lock implements [runState]. It waits for at most half of the time that ctx has left.
 func (d runDirectory) Lock(ctx context.Context, instance string) (unlock func()) {
-	_ = os.MkdirAll(d.path, 0o755) // tryLock fails, too
 	ctx, cancel := limitWait(ctx, lockTimeout)
 	defer cancel()
-	for {
-		unlock, err := tryLock(d.file(instance, "lock"))
-		if err == nil {
-			return unlock
-		}
-		if !errors.Is(err, unix.EWOULDBLOCK) || ctx.Err() != nil {
-			return func() {}
-		}
-		time.Sleep(time.Millisecond)
-	}
-}
-
-// tryLock locks a file that exists only while it is locked. It returns unix.EWOULDBLOCK if another process has it.
-func tryLock(path string) (unlock func(), err error) {
-	file, err := unix.Open(path, unix.O_CREAT|unix.O_RDONLY|unix.O_CLOEXEC, 0o600)
-	if err != nil {
-		return nil, err
-	}
-	var info unix.Stat_t
-	err = errors.Join(unix.Flock(file, unix.LOCK_EX|unix.LOCK_NB), unix.Fstat(file, &info))
-	if err == nil && info.Nlink == 0 { // its last owner has just deleted it
-		err = unix.EWOULDBLOCK
-	}
-	if err != nil {
-		unix.Close(file)
-		return nil, err
-	}
-	return func() {
-		_ = unix.Unlink(path) // a file that stays is locked again by the next action
-		unix.Close(file)
-	}, nil
+	return lease.Lock(ctx, d.file(instance, "lock"))
 }
 
 // lockTimeout limits Lock. An action has the lock for some milliseconds, or for a drain.
@@ -134,6 +105,32 @@ func (d runDirectory) IsStarted(instance string) bool {
 	_, err := os.Stat(lease.StartFile(d.path, instance))
 	return err == nil
 }
+
+// SetWait implements [runState].
+func (d runDirectory) SetWait(instance, reason string) error {
+	if reason == "" {
+		return d.delete(lease.WaitFile(d.path, instance))
+	}
+	return d.write(lease.WaitFile(d.path, instance), reason)
+}
+
+// RenewWait implements [runState].
+func (d runDirectory) RenewWait(instance string) {
+	_ = os.Chtimes(lease.WaitFile(d.path, instance), time.Time{}, time.Now()) // the wait may only begin now
+}
+
+// Wait implements [runState].
+func (d runDirectory) Wait(instance string) (reason string, silence time.Duration) {
+	info, err := os.Stat(lease.WaitFile(d.path, instance))
+	if err != nil {
+		return "", 0
+	}
+	reason, _ = d.read(lease.WaitFile(d.path, instance))
+	return cmp.Or(reason, floating.WaitsForServer), time.Since(info.ModTime()) // /run can be full
+}
+
+// Servers implements [runState].
+func (d runDirectory) Servers() map[string]string { return lease.ReadServers(d.path) }
 
 // createAnnouncementFile creates the file of a burst and returns its open descriptor, which the
 // caller must close. The announcing program ends when the file is deleted. An older burst of the

@@ -74,8 +74,7 @@ func parseSettings(v ocf.Values, meta ocf.Meta) (settings, error) {
 		endConnections: v.Bool("end_connections"),
 		catchUp:        v.Milliseconds("catch_up_timeout"),
 	}
-	// In a network namespace, the agent has no connection to Pacemaker.
-	if s.endConnections && s.namespace == "" {
+	if s.namespace == "" { // otherwise the agent has no connection to Pacemaker
 		s.drain = v.Milliseconds("drain_timeout")
 	}
 	if oldLabel != "" { // as in the heartbeat agent, it overrides iflabel

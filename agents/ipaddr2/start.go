@@ -17,7 +17,8 @@ const (
 )
 
 // start adds the address, waits until it is usable and announces it in the background. If the node
-// already has the address, and only on the right interface, it does nothing.
+// already has the address, and only on the right interface, it does nothing. If the rules of DESIGN.md do not allow
+// the address yet, start succeeds without it: a failure would ban the node, and a wait would block all transitions.
 //
 // After the status ErrConfigured, no node has the address any more. So start returns it only for
 // parameters that decide which address the node gets, and where.
@@ -38,7 +39,6 @@ func (a *agent) start(ctx context.Context, req *ocf.Request) (ocf.Code, error) {
 
 // addAddress does the work of start, and makes a leased address permanent. The caller has the lock of the instance.
 func (a *agent) addAddress(ctx context.Context, req *ocf.Request, s settings) error {
-	defer a.removeDrainRules(ctx, req, s.wanted.IP)
 	place, network, err := a.findPlace(ctx, s)
 	if err != nil {
 		return err
@@ -46,10 +46,32 @@ func (a *agent) addAddress(ctx context.Context, req *ocf.Request, s settings) er
 	if err := s.checkIgnoredParameters(req, place.Link.Name); err != nil {
 		req.Log.Warn("starting the floating IP, and ignoring an invalid parameter", "error", err)
 	}
+	now, err := a.readSituation(ctx, req, s)
+	isFollowing := now != nil || err != nil || req.Params.Bool("early_takeover")
+	s.endConnections = s.endConnections || isFollowing
+	add := func() error { return a.addToInterface(ctx, req, s, place, network) }
+	if plan.IsServed(place, network) { // the clients are already here, for example because of a lease
+		err = add()
+	} else if err == nil {
+		err = a.admit(ctx, req, s, now, add)
+	}
+	wait, mustWait := errors.AsType[waitError](err)
+	if err != nil && !mustWait {
+		return err
+	}
+	if last, _ := a.state.Wait(req.Instance); mustWait && last != wait.value {
+		req.Log.Warn("the floating IP is started, but this node adds it only later", "reason", wait)
+	}
+	return errors.Join(a.storeWait(ctx, req, wait.value), a.state.SetStarted(req.Instance, isFollowing))
+}
+
+// addToInterface adds the address for good, and announces it. network is the present configuration of the node.
+func (a *agent) addToInterface(ctx context.Context, req *ocf.Request, s settings, place plan.Place, network plan.Network) error {
+	defer a.removeDrainRules(ctx, req, s.wanted.IP)
 	label, _ := s.fullLabel(place.Link.Name)
 	steps := plan.StartSteps(place, label, network)
 	if len(steps) == 0 {
-		return a.state.SetStarted(req.Instance, req.Params.Bool("early_takeover"))
+		return nil
 	}
 	if s.probeForHolder && !plan.IsServed(place, network) {
 		// With a copy on another interface, this node would answer its own probe.
@@ -71,9 +93,6 @@ func (a *agent) addAddress(ctx context.Context, req *ocf.Request, s settings) er
 			req.Log.Warn("the address label was not added", "error", err)
 		}
 	}
-	if !plan.IsLeased(s.wanted.IP, network) { // otherwise the clients are already here
-		a.catchUp(ctx, req, s)
-	}
 	if err := a.applySteps(steps, s.options); err != nil {
 		return err
 	}
@@ -83,7 +102,7 @@ func (a *agent) addAddress(ctx context.Context, req *ocf.Request, s settings) er
 	a.announceOnStart(ctx, req, place, s.announce)
 	a.resetClientsOfLostNode(ctx, req, s, place.Link.Name)
 	req.Log.Info("address added", "address", place.Prefix, "interface", place.Link.Name)
-	return a.state.SetStarted(req.Instance, req.Params.Bool("early_takeover"))
+	return nil
 }
 
 // removeLoopbackCopies removes ip from loopback interfaces. network is the present configuration

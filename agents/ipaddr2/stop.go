@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"math"
+	"time"
 
 	"holdfast/agents/ipaddr2/plan"
 	"holdfast/ocf"
@@ -22,7 +23,10 @@ func (a *agent) stop(ctx context.Context, req *ocf.Request) (ocf.Code, error) {
 	}
 	unlock := a.state.Lock(ctx, req.Instance)
 	defer unlock()
-	if err := a.state.SetStarted(req.Instance, false); err != nil {
+	isFollowing := a.followsServer(ctx, req, s)
+	s.endConnections = s.endConnections || isFollowing
+	hadClients := a.state.IsStarted(req.Instance) && !a.isWithheld(req) // another program may have removed the address
+	if err := errors.Join(a.state.SetStarted(req.Instance, false), a.storeWait(ctx, req, "")); err != nil {
 		return 0, err // the address could be restored after the stop
 	}
 	// This comes first, because another node will soon announce the address.
@@ -33,20 +37,21 @@ func (a *agent) stop(ctx context.Context, req *ocf.Request) (ocf.Code, error) {
 	if err != nil {
 		return 0, err
 	}
-	link, isDrained := "", false
+	link := ""
 	var ended []connection
 	if steps := plan.StopSteps(s.wanted.IP, s.wanted.Link, network); len(steps) > 0 {
-		link = steps[0].Address.Link
-		ended, isDrained = a.drain(ctx, req, s)
+		link, hadClients = steps[0].Address.Link, true
+		if isFollowing {
+			ended = a.drain(ctx, req, s)
+		}
 		if err := a.removeAddress(ctx, req, s, steps); err != nil {
 			return 0, err
 		}
 	}
+	removed := time.Now()
 	ended = a.endConnections(req, s, link, ended)
-	if isDrained {
-		if err := a.killSessions(ctx, ended); err != nil {
-			req.Log.Warn("could not kill all sessions of the floating IP; their running statements can still commit", "error", err)
-		}
+	if isFollowing && hadClients {
+		a.endSessions(ctx, req, ended, removed)
 	}
 	a.removeDrainRules(ctx, req, s.wanted.IP)
 	// A release does not wait for the lock during a long drain.
@@ -74,7 +79,7 @@ func (a *agent) removeAddress(ctx context.Context, req *ocf.Request, s settings,
 	return nil
 }
 
-// endConnections ends the TCP connections of the address if the parameter end_connections is true.
+// endConnections ends the TCP connections of the address if the settings say so.
 // It only logs errors, because stop has to continue.
 //
 // The address must be removed before, so that clients cannot open new connections. The clients are

@@ -31,14 +31,11 @@ func (a *agent) watch(ctx context.Context, req *ocf.Request) (longpoll.Events, e
 		go a.publishClients(ctx, req.Meta.OnNode(), s.wanted.IP)
 	}
 	hasWork := a.state.HasSecondBurst(req.Instance)
-	return regularChecks{changes, func() bool {
-		_, isReleased := a.state.ReleaseAge(req.Instance)
-		return hasWork || isReleased
-	}}, nil
+	return regularChecks{changes, func() bool { return hasWork || a.isWithheld(req) }}, nil
 }
 
 // regularChecks also ends a wait after a second while isNeeded returns true: the monitor has to send the second burst
-// of announcements, or to check the age of a release.
+// of announcements, to check the age of a release, or to add an address that waits.
 type regularChecks struct {
 	networkWatcher
 	isNeeded func() bool

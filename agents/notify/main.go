@@ -5,8 +5,6 @@ package main
 import (
 	"errors"
 	"fmt"
-	"io"
-	"net"
 	"os"
 	"slices"
 	"strings"
@@ -26,7 +24,7 @@ func main() {
 	}
 	server, err := findServer(fmt.Sprint(os.Getppid()))
 	if err == nil {
-		err = send(lease.Socket, append([]string{server}, args...), timeout)
+		err = lease.Send(lease.Socket, append([]string{server}, args...), timeout)
 	}
 	if err != nil {
 		fmt.Fprintf(os.Stderr, "holdfast: the early takeover did not get Galera's view: %v; see systemctl status holdfast-takeover.socket holdfast-takeover.service\n", err)
@@ -49,24 +47,4 @@ func findServer(pid string) (string, error) {
 		pid = fields[1]
 	}
 	return "", errors.New("this program was not started by mariadbd")
-}
-
-// send sends a message, and returns when the receiver has closed the connection.
-func send(socket string, words []string, timeout time.Duration) error {
-	conn, err := net.DialUnix("unix", nil, &net.UnixAddr{Name: socket, Net: "unix"})
-	if err != nil {
-		return err
-	}
-	defer conn.Close()
-	if err := conn.SetDeadline(time.Now().Add(timeout)); err != nil {
-		return err
-	}
-	if _, err := io.WriteString(conn, strings.Join(words, lease.Separator)); err != nil {
-		return err
-	}
-	if err := conn.CloseWrite(); err != nil {
-		return err
-	}
-	_, err = io.Copy(io.Discard, conn)
-	return err
 }

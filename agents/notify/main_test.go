@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"testing"
 	"time"
+
+	"holdfast/agents/internal/lease"
 )
 
 func listen(t *testing.T) (net.Listener, string) {
@@ -24,7 +26,7 @@ func listen(t *testing.T) (net.Listener, string) {
 func TestSendWaitsForTheService(t *testing.T) {
 	listener, socket := listen(t)
 	result := make(chan error, 1)
-	go func() { result <- send(socket, []string{"7", "--primary", "yes"}, time.Minute) }()
+	go func() { result <- lease.Send(socket, []string{"7", "--primary", "yes"}, time.Minute) }()
 	conn, err := listener.Accept()
 	if err != nil {
 		t.Fatal(err)
@@ -46,7 +48,7 @@ func TestSendWaitsForTheService(t *testing.T) {
 // A command that hangs would stop the commits of all servers.
 func TestSendGivesUpOnHangingService(t *testing.T) {
 	_, socket := listen(t)
-	if err := send(socket, []string{"7"}, 10*time.Millisecond); !errors.Is(err, os.ErrDeadlineExceeded) {
+	if err := lease.Send(socket, []string{"7"}, 10*time.Millisecond); !errors.Is(err, os.ErrDeadlineExceeded) {
 		t.Errorf("send returned %v, want a timeout", err)
 	}
 }

@@ -10,6 +10,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"holdfast/agents/internal/floating"
 	"holdfast/agents/internal/lan"
 	"holdfast/agents/internal/lease"
 	"holdfast/agents/takeover/decide"
@@ -17,20 +18,19 @@ import (
 )
 
 const (
-	agentPath    = "/usr/lib/ocf/resource.d/holdfast/IPaddr2"
-	runDirectory = "/run/holdfast"
+	agentPath = "/usr/lib/ocf/resource.d/holdfast/IPaddr2"
 	// actionTimeout is the time that an action of the agent gets. It normally takes some milliseconds.
 	actionTimeout = 2 * time.Second
 )
 
 // observeAddress returns the state of the address of a resource on this node, and its interface.
-func observeAddress(r resource) (decide.Address, *net.Interface, error) {
+func observeAddress(r floating.Resource) (decide.Address, *net.Interface, error) {
 	addresses, err := listAddresses()
 	if err != nil {
 		return 0, nil, fmt.Errorf("list the addresses: %w", err)
 	}
 	for _, a := range addresses {
-		if ip, _ := netip.AddrFromSlice(a.IP); ip.Unmap() != r.ip {
+		if ip, _ := netip.AddrFromSlice(a.IP); ip.Unmap() != r.IP {
 			continue
 		}
 		link, err := net.InterfaceByIndex(a.LinkIndex)
@@ -44,10 +44,13 @@ func observeAddress(r resource) (decide.Address, *net.Interface, error) {
 			return decide.Leased, link, nil
 		}
 	}
-	if _, err := os.Stat(lease.ReleaseFile(runDirectory, r.id)); err == nil {
+	if _, err := os.Stat(lease.ReleaseFile(lease.Directory, r.ID)); err == nil {
 		return decide.Released, nil, nil
 	}
-	if _, err := os.Stat(lease.StartFile(runDirectory, r.id)); err == nil {
+	if _, err := os.Stat(lease.WaitFile(lease.Directory, r.ID)); err == nil {
+		return decide.Waiting, nil, nil
+	}
+	if _, err := os.Stat(lease.StartFile(lease.Directory, r.ID)); err == nil {
 		return decide.Started, nil, nil
 	}
 	return decide.Absent, nil, nil
@@ -55,14 +58,14 @@ func observeAddress(r resource) (decide.Address, *net.Interface, error) {
 
 // runAgent runs an action of the agent with the parameters of a resource, as Pacemaker does. It returns the messages of
 // the agent.
-func runAgent(ctx context.Context, action string, r resource, node string) (string, error) {
+func runAgent(ctx context.Context, action string, r floating.Resource, node string) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, actionTimeout)
 	defer cancel()
 	environment := []string{
-		"OCF_RESOURCE_INSTANCE=" + r.id, "OCF_RESKEY_CRM_meta_on_node=" + node,
+		"OCF_RESOURCE_INSTANCE=" + r.ID, "OCF_RESKEY_CRM_meta_on_node=" + node,
 		fmt.Sprint("OCF_RESKEY_CRM_meta_timeout=", actionTimeout.Milliseconds()),
 	}
-	for name, value := range r.parameters {
+	for name, value := range r.Parameters {
 		environment = append(environment, "OCF_RESKEY_"+name+"="+value)
 	}
 	return crm.RunAgent(ctx, agentPath, action, environment)

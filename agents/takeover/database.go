@@ -4,33 +4,82 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 	"time"
 
+	"holdfast/agents/internal/admission"
 	"holdfast/agents/internal/localdb"
 )
 
-// queryTimeout limits a statement, which normally takes a millisecond.
-const queryTimeout = 300 * time.Millisecond
+const (
+	// queryTimeout limits a statement, which normally takes a millisecond.
+	queryTimeout = 300 * time.Millisecond
+	// deniedPause is the time between two logins that the server denies, because it logs each of them.
+	deniedPause = time.Minute
+)
 
 // errNoConnection means that the server has not received the statement.
 var errNoConnection = errors.New("connect to the server")
 
-// query runs a statement in the server of this node.
-func query(ctx context.Context, statement string) ([][]string, error) {
-	ctx, cancel := context.WithTimeout(ctx, queryTimeout)
-	defer cancel()
-	conn, err := localdb.Open(ctx, localdb.DefaultSocket)
-	if err != nil {
-		return nil, fmt.Errorf("%w: %w", errNoConnection, err)
-	}
-	rows, err := conn.Query(statement)
-	return rows, errors.Join(err, conn.Close())
+// database is the session of the service on the server of this node. It stays open, because clients use up all
+// connections just when the server stalls.
+type database struct {
+	admission.Server
+
+	mu     sync.Mutex // protects the fields below
+	conn   *admission.Conn
+	denied time.Time
 }
 
-// isServerReady reports whether the server accepts the statements of clients, which it does only in the primary component.
-func isServerReady(ctx context.Context) bool {
-	rows, err := query(ctx, "SHOW GLOBAL STATUS LIKE 'wsrep_ready'")
-	return err == nil && len(rows) == 1 && len(rows[0]) == 2 && rows[0][1] == "ON"
+// use calls do with the session, and limits its statements to timeout.
+func (d *database) use(ctx context.Context, timeout time.Duration, do func(context.Context, *admission.Conn) error) error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	if err := d.connect(ctx); err != nil {
+		return fmt.Errorf("%w: %w", errNoConnection, err)
+	}
+	err := do(ctx, d.conn)
+	if _, isRefusal := errors.AsType[*localdb.Error](err); err != nil && !isRefusal {
+		d.conn.Close()
+		d.conn = nil
+	}
+	return err
+}
+
+// connect opens a session unless the last one still works.
+func (d *database) connect(ctx context.Context) (err error) {
+	if d.conn != nil {
+		deadline, _ := ctx.Deadline()
+		if d.conn.SetDeadline(deadline) == nil && d.conn.Ping() == nil {
+			return nil
+		}
+		d.conn.Close()
+		d.conn = nil
+	}
+	if time.Since(d.denied) < deniedPause {
+		return errors.New("the server has denied the last login")
+	}
+	if d.conn, err = d.Open(ctx); admission.IsLoginDenied(err) {
+		d.denied = time.Now()
+	}
+	return err
+}
+
+// value returns the result of [admission.Conn.Value].
+func (d *database) value(ctx context.Context, query string) (value string, err error) {
+	err = d.use(ctx, queryTimeout, func(_ context.Context, conn *admission.Conn) error {
+		value, err = conn.Value(query)
+		return err
+	})
+	return value, err
+}
+
+// isReady reports whether the server accepts the statements of clients, which it does only in the primary component.
+func (d *database) isReady(ctx context.Context) bool {
+	value, _ := d.value(ctx, "SHOW GLOBAL STATUS LIKE 'wsrep_ready'") // "" after an error
+	return value == "ON"
 }
 
 // readyChecks is the number of checks in a row after which a server that is ready should have reported its view.

@@ -4,18 +4,21 @@ import (
 	"context"
 	"fmt"
 	"log"
+	"net"
 	"os"
 	"time"
 
 	"github.com/coreos/go-systemd/v22/journal"
 
+	"holdfast/agents/internal/floating"
+	"holdfast/agents/internal/lan"
 	"holdfast/agents/internal/lease"
 	"holdfast/agents/takeover/decide"
 )
 
 // floatingIP carries out the decisions about one resource.
 type floatingIP struct {
-	resource
+	floating.Resource
 	memory      decide.Memory
 	renewed     time.Time
 	stopDefence context.CancelFunc // nil without a lease
@@ -24,20 +27,35 @@ type floatingIP struct {
 // renewalInterval is the shortest time between two renewals of a lease.
 const renewalInterval = tick / 2
 
-// step observes the address, decides and acts. o has all other facts. It only logs errors, because the next step tries again.
-func (f *floatingIP) step(ctx context.Context, o decide.Observation) {
-	address, link, err := observeAddress(f.resource)
-	if err != nil {
-		log.Printf("could not check the floating IP %s: %v", f.ip, err)
-		return
+// answerTimeout is the time in which another machine with the address answers.
+const answerTimeout = 300 * time.Millisecond
+
+// decision is an action, and what it was decided from.
+type decision struct {
+	decide.Observation
+	action decide.Action
+	link   *net.Interface // nil if the node does not have the address
+}
+
+// decide observes the address and decides. o has all other facts. It only logs errors, because the next step tries again.
+func (f *floatingIP) decide(o decide.Observation) decision {
+	d := decision{Observation: o}
+	var err error
+	if d.Address, d.link, err = observeAddress(f.Resource); err != nil {
+		log.Printf("could not check the floating IP %s: %v", f.IP, err)
+		return decision{}
 	}
-	o.Address = address
-	action, memory := decide.Next(o, f.memory)
-	f.memory = memory
-	if isDefended := action == decide.Lease && address == decide.Leased && f.ip.Is4(); isDefended && f.stopDefence == nil {
+	d.action, f.memory = decide.Next(d.Observation, f.memory)
+	return d
+}
+
+// act carries a decision out.
+func (f *floatingIP) act(ctx context.Context, d decision) {
+	o, action, address, link := d.Observation, d.action, d.Address, d.link
+	if isDefended := action == decide.Lease && address == decide.Leased && f.IP.Is4(); isDefended && f.stopDefence == nil {
 		var defence context.Context
 		defence, f.stopDefence = context.WithCancel(ctx)
-		go defend(defence, link, f.ip)
+		go defend(defence, link, f.IP)
 	} else if !isDefended && f.stopDefence != nil {
 		f.stopDefence()
 		f.stopDefence = nil
@@ -54,10 +72,14 @@ func (f *floatingIP) step(ctx context.Context, o decide.Observation) {
 		f.run(ctx, lease.EndAction, o, "lease-ended", "ended the lease of %s")
 	case decide.Release:
 		f.run(ctx, lease.ReleaseAction, o, "address-released", "gave %s up, because the server is not in the primary component")
-	case decide.Restore:
-		f.run(ctx, lease.RestoreAction, o, "address-restored", "added %s again, because no other node has taken it over")
+	case decide.Restore, decide.Reclaim:
+		if address == decide.Waiting {
+			f.run(ctx, lease.RestoreAction, o, "", "")
+		} else if action == decide.Restore || !lan.IsAnswered(ctx, f.IP, answerTimeout) {
+			f.run(ctx, lease.RestoreAction, o, "address-restored", "added %s again, because no other node has taken it over")
+		}
 	case decide.Wait:
-		_ = os.Chtimes(lease.ReleaseFile(runDirectory, f.id), time.Time{}, time.Now()) // Pacemaker may have stopped the resource
+		_ = os.Chtimes(lease.ReleaseFile(lease.Directory, f.ID), time.Time{}, time.Now()) // Pacemaker may have stopped the resource
 	}
 }
 
@@ -65,24 +87,27 @@ func (f *floatingIP) step(ctx context.Context, o decide.Observation) {
 // text for people has the address in place of %s. Without an event, only errors are logged.
 func (f *floatingIP) run(ctx context.Context, action string, o decide.Observation, event, text string) {
 	f.renewed = time.Now()
-	messages, err := runAgent(ctx, action, f.resource, o.Node)
+	messages, err := runAgent(ctx, action, f.Resource, o.Node)
 	if err != nil {
-		log.Printf("the action %s of %s failed (%v): %s", action, f.id, err, messages)
+		log.Printf("the action %s of %s failed (%v): %s", action, f.ID, err, messages)
 		return
 	}
 	if event == "" {
+		if action == lease.RestoreAction && messages != "" {
+			go log.Printf("%s: %s", f.ID, messages)
+		}
 		return
 	}
 	fields := map[string]string{
-		"SYSLOG_IDENTIFIER": "holdfast-takeover", "HOLDFAST_EVENT": event, "HOLDFAST_RESOURCE": f.id, "HOLDFAST_ADDRESS": f.ip.String(),
+		"SYSLOG_IDENTIFIER": "holdfast-takeover", "HOLDFAST_EVENT": event, "HOLDFAST_RESOURCE": f.ID, "HOLDFAST_ADDRESS": f.IP.String(),
 	}
 	if action == lease.TakeAction {
 		fields["HOLDFAST_HOLDER"] = o.Holder.Node
 	}
 	go func() { // journald may wait for a stalled disk
-		_ = journal.Send(fmt.Sprintf(text, f.ip), journal.PriNotice, fields) // there is no other place for the error
+		_ = journal.Send(fmt.Sprintf(text, f.IP), journal.PriNotice, fields) // there is no other place for the error
 		if messages != "" {
-			log.Printf("%s: %s", f.id, messages)
+			log.Printf("%s: %s", f.ID, messages)
 		}
 	}()
 }

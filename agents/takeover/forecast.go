@@ -48,20 +48,20 @@ func simulate(ctx context.Context, cluster *crm.Cluster, p placement) forecasts 
 	defer cancel()
 	f := forecasts{version: p.version, holders: map[string]string{}, byResource: map[string]decide.Forecast{}}
 	results := map[string]*crm.Status{} // by failed node
-	for _, r := range p.resources {
-		holder := p.holder(r.id).Node
-		if f.holders[r.id] = holder; holder == p.node {
+	for _, r := range p.early() {
+		holder := p.holder(r.ID).Node
+		if f.holders[r.ID] = holder; holder == p.Own {
 			continue
 		}
 		if results[holder] == nil {
 			status, err := cluster.Simulate(ctx, holder)
 			if err != nil {
-				log.Printf("could not find the successor for %s: %v", r.id, err)
+				log.Printf("could not find the successor for %s: %v", r.ID, err)
 				return forecasts{hasFailed: true}
 			}
 			results[holder] = status
 		}
-		f.byResource[r.id] = readForecast(results[holder], r.id, p.node)
+		f.byResource[r.ID] = readForecast(results[holder], r.ID, p.Own)
 	}
 	return f
 }

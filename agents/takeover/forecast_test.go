@@ -4,15 +4,16 @@ import (
 	"testing"
 
 	"holdfast/agents/takeover/decide"
+	"holdfast/cib"
 	"holdfast/internal/crm"
 )
 
 // A holder gives its address up for a published successor, so a node that would take no lease must have no score.
 func TestFailedSimulationWithdrawsTheScore(t *testing.T) {
 	t.Setenv("PATH", t.TempDir())
-	p := placement{node: "db1", resources: []resource{{id: "vip"}}}
+	p := placementOf(cib.State{}, "db1", earlyVIP)
 	o := decide.Observation{
-		Node: p.node, Server: decide.Server{State: decide.Primary}, IsCurrent: true, Forecast: simulate(t.Context(), crm.New(), p).of("vip", p),
+		Node: p.Own, Server: decide.Server{State: decide.Primary}, IsCurrent: true, Forecast: simulate(t.Context(), crm.New(), p).of("vip", p),
 	}
 	if _, memory := decide.Next(o, decide.Memory{Score: decide.ReadyScore}); memory.Score != 0 {
 		t.Errorf("the score is %d without crm_simulate, want none", memory.Score)

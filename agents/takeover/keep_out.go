@@ -7,6 +7,7 @@ import (
 	"log"
 	"time"
 
+	"holdfast/agents/internal/admission"
 	"holdfast/agents/takeover/decide"
 )
 
@@ -19,16 +20,20 @@ func (s *service) keepOut(ctx context.Context, next decide.KeepOut) {
 	case s.saved.PID == 0 || next.IsOut() == last.IsOut():
 	case next.IsOut():
 		s.saved.save() // first, so that a restarted service lets the server in again
-		if err := isolate(ctx, 1); err != nil {
+		if err := s.isolate(ctx, 1); err != nil {
 			log.Printf("could not keep the server out of the cluster: %v", err)
 			if errors.Is(err, errNoConnection) {
-				s.saved.KeepOut.Until = time.Time{}
+				s.saved.KeepOut.Until, s.saved.KeepOut.HasLeft = time.Time{}, false
 			}
+			return
+		}
+		if next.HasLeft {
+			log.Print("clients cannot commit here, and Pacemaker cannot move the floating IP; the server leaves the cluster until Pacemaker runs again")
 			return
 		}
 		log.Printf("Galera has lost this server again; keeping it out for %v, so that it does not interrupt the others", time.Until(next.Until).Round(time.Second))
 	default:
-		if err := isolate(ctx, 0); err != nil {
+		if err := s.isolate(ctx, 0); err != nil {
 			s.saved.KeepOut = last
 			log.Printf("could not let the server rejoin; run SET GLOBAL wsrep_provider_options='gmcast.isolate=0': %v", err)
 			return
@@ -37,7 +42,9 @@ func (s *service) keepOut(ctx context.Context, next decide.KeepOut) {
 	}
 }
 
-func isolate(ctx context.Context, value int) error {
-	_, err := query(ctx, fmt.Sprintf("SET GLOBAL wsrep_provider_options='gmcast.isolate=%d'", value))
-	return err
+func (s *service) isolate(ctx context.Context, value int) error {
+	return s.database.use(ctx, queryTimeout, func(_ context.Context, conn *admission.Conn) error {
+		_, err := conn.Query(fmt.Sprintf("SET GLOBAL wsrep_provider_options='gmcast.isolate=%d'", value))
+		return err
+	})
 }

@@ -34,7 +34,9 @@ func run() error {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	s := newService(crm.New())
-	go receiveViews(listeners[0], s.views)
+	go receiveViews(listeners[0], s.views, s.sessions.check)
+	go s.sessions.run(ctx)
+	go watchCorosync(ctx, s.silences)
 	go followCIB(ctx, s.cluster, s.placements)
 	s.run(ctx)
 	return nil

@@ -4,30 +4,24 @@ import (
 	"context"
 	"log"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
+	"github.com/beevik/etree"
+
+	"holdfast/agents/internal/floating"
 	"holdfast/agents/takeover/decide"
 	"holdfast/cib"
 	"holdfast/internal/crm"
 	"holdfast/internal/fitness"
 )
 
-const (
-	// memberAttribute is set on each node that takes part. Its value is the name of the server in Galera's views.
-	memberAttribute = "holdfast-member"
-	// scoreSuffix follows the ID of a resource in the name of the attribute with the score of a node.
-	scoreSuffix = "-takeover"
-)
-
 // placement is one version of the CIB.
 type placement struct {
-	cib.State
-	node      string // this node
-	version   cib.Version
-	resources []resource
-	// isLost is true if Pacemaker does not run on this node. The other fields are then the last known ones.
+	floating.Nodes
+	floating.Configuration
+	version cib.Version
+	// isLost is true if Pacemaker does not run on this node, or Corosync stands still. The other fields are then the last known ones.
 	isLost bool
 }
 
@@ -49,10 +43,10 @@ func followCIB(ctx context.Context, cluster *crm.Cluster, placements chan placem
 			continue // Pacemaker does not run
 		}
 		err = cluster.Follow(ctx, func(d *cib.Document) {
-			if p.node != node || d.Version().Configuration() != p.version.Configuration() {
-				p.resources = findResources(d)
+			if p.Own != node || d.Version().Configuration() != p.version.Configuration() {
+				p.Configuration = readConfiguration(d)
 			}
-			p.State, p.node, p.version, p.isLost = d.State(), node, d.Version(), false
+			p.State, p.Own, p.version, p.isLost = d.State(), node, d.Version(), false
 			send()
 		})
 		if !p.isLost && ctx.Err() == nil {
@@ -63,6 +57,38 @@ func followCIB(ctx context.Context, cluster *crm.Cluster, placements chan placem
 	}
 }
 
+// readConfiguration returns the floating IPs that this service can change, and logs why it cannot change others.
+func readConfiguration(d *cib.Document) floating.Configuration {
+	document := etree.NewDocument()
+	text, err := d.XML()
+	if err == nil {
+		err = document.ReadFromBytes(text)
+	}
+	if err != nil {
+		log.Printf("could not read the resources in the CIB: %v", err)
+		return floating.Configuration{}
+	}
+	c := floating.Read(document.Root())
+	for _, r := range c.Resources {
+		if r.Problem != nil {
+			log.Printf("%s has no early takeover, and stays on a node that Galera has excluded: %v", r.ID, r.Problem)
+		}
+	}
+	return c
+}
+
+// changeable returns the floating IPs whose actions this service can run.
+func (p placement) changeable() []floating.Resource {
+	return slices.DeleteFunc(slices.Clone(p.Configuration.Resources), func(r floating.Resource) bool { return r.Problem != nil })
+}
+
+// early returns the floating IPs that have an early takeover.
+func (p placement) early() []floating.Resource {
+	return slices.DeleteFunc(p.changeable(), func(r floating.Resource) bool { return !isEarly(r) })
+}
+
+func isEarly(r floating.Resource) bool { return cib.IsTrue(r.Parameters["early_takeover"]) }
+
 // isCurrent reports whether the CIB shows what Pacemaker does.
 func (p placement) isCurrent() bool { return !p.isLost && p.Cluster.Quorate }
 
@@ -72,38 +98,14 @@ func (p placement) isSettled() bool {
 	return p.isCurrent() && p.Cluster.DC != "" && !slices.ContainsFunc(p.NodeStates, isJoining)
 }
 
-func (p placement) isOnline(node string) bool {
-	return slices.ContainsFunc(p.NodeStates, func(n cib.NodeState) bool { return n.Name == node && n.Online })
-}
-
-// attributes returns the values of a transient attribute on the online nodes.
-func (p placement) attributes(name string) map[string]string {
-	values := map[string]string{}
-	for _, a := range p.Attributes {
-		if a.Transient && a.Name == name && p.isOnline(a.Node) {
-			values[a.Node] = a.Value
-		}
-	}
-	return values
-}
-
-// scores returns the scores that the nodes have published for a resource.
-func (p placement) scores(resource string) map[string]int {
-	scores := map[string]int{}
-	for node, value := range p.attributes(resource + scoreSuffix) {
-		scores[node], _ = strconv.Atoi(value) // any other value counts as no score
-	}
-	return scores
-}
-
 // holder returns the online node on which the last action of a resource, apart from recurring monitors, is a start or a
 // probe that has found it. If there are several, it prefers another node than this one, so that a lease ends.
 func (p placement) holder(resource string) decide.Holder {
 	var holder decide.Holder
 	for _, o := range p.Operations {
 		isActive := o.Action == "start" || o.Probe() && !o.Pending() && o.RC == 0
-		if o.Entry == resource+"_last_0" && isActive && p.isOnline(o.Node) && (holder.Node == "" || holder.Node == p.node) {
-			holder = decide.Holder{Node: o.Node, Server: p.attributes(memberAttribute)[o.Node], Start: o.Transition.String()}
+		if o.Entry == resource+"_last_0" && isActive && p.IsOnline(o.Node) && (holder.Node == "" || holder.Node == p.Own) {
+			holder = decide.Holder{Node: o.Node, Server: p.Values(floating.MemberAttribute)[o.Node], Start: o.Transition.String()}
 		}
 	}
 	return holder
@@ -112,13 +114,13 @@ func (p placement) holder(resource string) decide.Holder {
 // allowsKeepOut reports whether the server of this node may be kept out: the early takeover is on, the node is not in
 // maintenance mode, and clients have another server.
 func (p placement) allowsKeepOut() bool {
-	return len(p.resources) > 0 && !p.Maintenance(p.node) && p.hasFitPeer()
+	return len(p.early()) > 0 && !p.Maintenance(p.Own) && p.hasFitPeer()
 }
 
 // hasFitPeer reports whether another node takes part, and has not published that it is unfit.
 func (p placement) hasFitPeer() bool {
-	peers := p.attributes(memberAttribute)
-	delete(peers, p.node)
+	peers := p.Values(floating.MemberAttribute)
+	delete(peers, p.Own)
 	for _, a := range p.Attributes {
 		if strings.HasSuffix(a.Name, fitness.AttributeSuffix) {
 			if value, err := fitness.Parse(a.Value); err == nil && value.Level == fitness.Unfit {

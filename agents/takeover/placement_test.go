@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"holdfast/agents/internal/floating"
 	"holdfast/agents/takeover/decide"
 	"holdfast/cib"
 )
@@ -20,6 +21,12 @@ func parseCIB(t *testing.T, resources string, nodes ...string) *cib.Document {
 		t.Fatal(err)
 	}
 	return d
+}
+
+var earlyVIP = floating.Resource{ID: "vip", Parameters: map[string]string{"early_takeover": "true"}}
+
+func placementOf(state cib.State, node string, resources ...floating.Resource) placement {
+	return placement{Nodes: floating.Nodes{State: state, Own: node}, Configuration: floating.Configuration{Resources: resources}}
 }
 
 // pairs returns the elements for words of the form NAME=VALUE.
@@ -59,7 +66,7 @@ func TestHolder(t *testing.T) {
 		{"lost node", []string{nodeState("db2", "offline", member, "start 0")}, decide.Holder{}},
 		{"here and elsewhere", []string{nodeState("db1", "online", "", "start 0"), nodeState("db2", "online", "", "start 0")}, decide.Holder{Node: "db2"}},
 	} {
-		got := placement{State: parseCIB(t, "", test.nodes...).State(), node: "db1"}.holder("vip")
+		got := placementOf(parseCIB(t, "", test.nodes...).State(), "db1").holder("vip")
 		if (got.Start == "") != (got.Node == "") || got.Node != test.want.Node || got.Server != test.want.Server {
 			t.Errorf("%s: the holder is %+v, want %+v", test.name, got, test.want)
 		}
@@ -69,7 +76,7 @@ func TestHolder(t *testing.T) {
 func TestScoresOfOnlineNodes(t *testing.T) {
 	d := parseCIB(t, "", nodeState("db1", "online", "vip-takeover=1 other-takeover=500", ""),
 		nodeState("db2", "offline", "vip-takeover=500", ""), nodeState("db3", "online", "vip-takeover=yes", ""))
-	if got, want := (placement{State: d.State()}).scores("vip"), map[string]int{"db1": 1, "db3": 0}; !maps.Equal(got, want) {
+	if got, want := placementOf(d.State(), "").Scores("vip"), map[string]int{"db1": 1, "db3": 0}; !maps.Equal(got, want) {
 		t.Errorf("the scores are %v, want %v", got, want)
 	}
 }
@@ -85,8 +92,8 @@ func TestFindResources(t *testing.T) {
 		`<clone id="clone">`+primitive("cloned", on+"ip=192.0.2.2")+`</clone>`+
 		primitive("off", "ip=192.0.2.3")+primitive("namespace", on+"ip=192.0.2.4 network_namespace=blue")+primitive("name", on+"ip=db.example"))
 	var got []string
-	for _, r := range findResources(d) {
-		got = append(got, r.id+" "+r.ip.String())
+	for _, r := range (placement{Configuration: readConfiguration(d)}).early() {
+		got = append(got, r.ID+" "+r.IP.String())
 	}
 	if slices.Sort(got); !slices.Equal(got, []string{"grouped 2001:db8::1", "plain 192.0.2.1"}) {
 		t.Errorf("the resources with an early takeover are %q, want only grouped and plain", got)
@@ -97,16 +104,16 @@ func TestAllowsKeepOut(t *testing.T) {
 	const member = "holdfast-member=server"
 	for _, test := range []struct {
 		name, own, peer string
-		resources       []resource
+		resources       []floating.Resource
 		want            bool
 	}{
-		{"fit peer", member, member, []resource{{id: "vip"}}, true},
-		{"early takeover is off", member, member, nil, false},
-		{"maintenance mode", member + " maintenance=true", member, []resource{{id: "vip"}}, false},
-		{"peer with an earlier release", member, "", []resource{{id: "vip"}}, false},
+		{"fit peer", member, member, []floating.Resource{earlyVIP}, true},
+		{"early takeover is off", member, member, []floating.Resource{{ID: "vip"}}, false},
+		{"maintenance mode", member + " maintenance=true", member, []floating.Resource{earlyVIP}, false},
+		{"peer with an earlier release", member, "", []floating.Resource{earlyVIP}, false},
 	} {
 		d := parseCIB(t, "", nodeState("db1", "online", test.own, ""), nodeState("db2", "online", test.peer, ""))
-		if got := (placement{State: d.State(), node: "db1", resources: test.resources}).allowsKeepOut(); got != test.want {
+		if got := placementOf(d.State(), "db1", test.resources...).allowsKeepOut(); got != test.want {
 			t.Errorf("%s: got %v", test.name, got)
 		}
 	}

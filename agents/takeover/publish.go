@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"time"
 
+	"holdfast/agents/internal/floating"
 	"holdfast/internal/crm"
 )
 
@@ -24,24 +25,24 @@ type publisher struct {
 // publish sends the attributes that have changed, or that Pacemaker has lost. server is the name of the server in Galera's
 // views, or "". The score of a resource that is not in scores any more is deleted.
 func (b *publisher) publish(ctx context.Context, p placement, server string, scores map[string]int) {
-	if p.isLost || p.node == "" {
+	if p.isLost || p.Own == "" {
 		return
 	}
 	wanted := map[string]string{}
 	for name := range maps.Keys(b.wanted) {
 		wanted[name] = ""
 	}
-	wanted[memberAttribute] = server
+	wanted[floating.MemberAttribute] = server
 	for resource, score := range scores {
-		if wanted[resource+scoreSuffix] = ""; score > 0 {
-			wanted[resource+scoreSuffix] = strconv.Itoa(score)
+		if wanted[resource+floating.ScoreSuffix] = ""; score > 0 {
+			wanted[resource+floating.ScoreSuffix] = strconv.Itoa(score)
 		}
 	}
 	isResendDue := time.Since(b.sent) >= resendInterval
 	for name, value := range wanted {
-		if value != b.wanted[name] || isResendDue && value != p.attributes(name)[p.node] {
+		if value != b.wanted[name] || isResendDue && value != p.Values(name)[p.Own] {
 			b.sent = time.Now()
-			if err := b.cluster.Request(ctx, crm.Change{Node: p.node, Name: name, Value: value}); err != nil {
+			if err := b.cluster.Request(ctx, crm.Change{Node: p.Own, Name: name, Value: value}); err != nil {
 				log.Printf("could not publish %s: %v", name, err)
 			}
 		}

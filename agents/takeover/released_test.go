@@ -49,11 +49,11 @@ func TestReleasedAttributes(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	p := placement{State: d.State(), node: "db3"}
+	p := placementOf(d.State(), "db3")
 	if holder := p.holder("vip"); holder.Node != "db1" || holder.Server != "db1" {
 		t.Errorf("the holder is %+v, want db1", holder)
 	}
-	if got, want := p.scores("vip"), map[string]int{"db1": 1, "db3": 1}; !maps.Equal(got, want) {
+	if got, want := p.Scores("vip"), map[string]int{"db1": 1, "db3": 1}; !maps.Equal(got, want) {
 		t.Errorf("the scores are %v, want %v", got, want)
 	}
 }

@@ -2,11 +2,16 @@ package main
 
 import (
 	"context"
+	"fmt"
+	"io"
 	"log"
 	"slices"
 	"sync"
 	"time"
 
+	"holdfast/agents/galera/monitor"
+	"holdfast/agents/internal/admission"
+	"holdfast/agents/internal/lease"
 	"holdfast/agents/takeover/decide"
 	"holdfast/agents/takeover/share"
 	"holdfast/internal/crm"
@@ -21,6 +26,9 @@ type service struct {
 	views      chan view
 	placements chan placement
 	simulated  chan forecasts
+	silences   chan bool // of Corosync
+	database   *database
+	sessions   *sessionKeeper
 
 	saved savedState
 	ended <-chan struct{} // of the server; nil without one
@@ -32,6 +40,10 @@ type service struct {
 	addresses []*floatingIP
 	publisher publisher
 	clients   share.Service
+	isSilent  bool              // Corosync
+	servers   map[string]string // the content of lease.ServersFile
+	fitness   *fitnessWatch     // nil unless this node is on its own
+	failing   time.Time         // since when this node should leave the view; zero if it should not
 
 	changed      time.Time // when the CIB last changed
 	staleSince   time.Time // when it first changed after the last simulation; zero if it has not
@@ -40,9 +52,11 @@ type service struct {
 
 func newService(cluster *crm.Cluster) *service {
 	s := &service{
-		cluster: cluster, saved: loadState(), publisher: publisher{cluster: cluster}, clients: share.Service{Directory: runDirectory},
+		cluster: cluster, saved: loadState(), publisher: publisher{cluster: cluster}, clients: share.Service{Directory: lease.Directory},
 		views: make(chan view, maxViews), placements: make(chan placement, 1), simulated: make(chan forecasts, 1),
+		silences: make(chan bool), database: &database{Server: admission.Server{Directory: lease.Directory}}, servers: lease.ReadServers(lease.Directory),
 	}
+	s.sessions = &sessionKeeper{database: s.database, requests: make(chan chan struct{})}
 	if s.saved.PID != 0 {
 		s.ended = watchEnd(s.saved.PID)
 	}
@@ -72,14 +86,23 @@ func (s *service) run(ctx context.Context) {
 			if s.forecasts.hasFailed {
 				s.staleSince, s.changed = time.Now(), time.Now().Add(retryDelay)
 			}
+		case s.isSilent = <-s.silences:
+			if s.isSilent {
+				log.Print("Corosync does not answer; this node takes no floating IP, and keeps one only while clients can commit")
+			}
 		case <-timer.C:
 		}
-		s.step(ctx)
-		if v.gate != nil {
-			v.gate.Close()
+		select { // a view must not count for a holder that has already changed
+		case p := <-s.placements:
+			s.applyPlacement(ctx, p)
+		default:
 		}
-		s.finishStep(ctx)
-		timer.Reset(s.startSimulation(ctx))
+		s.step(ctx, v.gate)
+		next := s.startSimulation(ctx)
+		if s.fitness != nil || s.saved.KeepOut.HasLeft {
+			next = min(next, monitor.RecheckInterval)
+		}
+		timer.Reset(next)
 	}
 }
 
@@ -96,40 +119,97 @@ func (s *service) applyView(v view) {
 // applyPlacement takes a new version of the CIB. The lease of a resource that was changed or deleted ends.
 func (s *service) applyPlacement(ctx context.Context, p placement) {
 	s.placement, s.changed = p, time.Now()
-	s.shareClients(ctx, p.resources)
+	s.shareClients(ctx, p.Configuration.Resources)
+	s.sessions.configuration.Store(&p.Configuration)
 	if s.staleSince.IsZero() {
 		s.staleSince = s.changed
 	}
 	s.addresses = slices.DeleteFunc(s.addresses, func(f *floatingIP) bool {
-		if slices.ContainsFunc(p.resources, f.equal) {
+		if slices.ContainsFunc(p.changeable(), f.Equal) {
 			return false
 		}
-		f.step(ctx, decide.Observation{Node: p.node})
+		f.act(ctx, f.decide(decide.Observation{Node: p.Own}))
 		return true
 	})
-	for _, r := range p.resources {
-		if !slices.ContainsFunc(s.addresses, func(f *floatingIP) bool { return f.equal(r) }) {
-			s.addresses = append(s.addresses, &floatingIP{resource: r, memory: s.saved.Memories[r.id]})
+	for _, r := range p.changeable() {
+		if !slices.ContainsFunc(s.addresses, func(f *floatingIP) bool { return f.Equal(r) }) {
+			s.addresses = append(s.addresses, &floatingIP{Resource: r, memory: s.saved.Memories[r.ID]})
 		}
 	}
 }
 
-// step changes the addresses. It waits for neither Pacemaker nor the network.
-func (s *service) step(ctx context.Context) {
-	var steps sync.WaitGroup
-	p := s.placement
+// step decides, and changes the addresses. It waits for no other node. gate is that of a view, or nil: the server commits
+// again when this node has given up what it must, and an address is added only when the server commits.
+func (s *service) step(ctx context.Context, gate io.Closer) {
+	decisions := map[*floatingIP]decision{}
+	for f, o := range s.observe() {
+		decisions[f] = f.decide(o)
+	}
+	var actions sync.WaitGroup
+	act := func(adds bool) {
+		for f, d := range decisions {
+			if d.action.Adds() == adds {
+				actions.Go(func() { f.act(ctx, d) })
+			}
+		}
+	}
+	act(false)
+	actions.Wait()
+	if gate != nil {
+		if s.database.IsFormerWriter() { // the server did not answer when the address was removed
+			s.sessions.check(admission.Timeout)
+		}
+		gate.Close()
+	}
+	act(true)
+	s.publish(ctx) // while the agent checks for a start on another node, the agent there can see the score of a lease
+	actions.Wait()
+	s.finishStep(ctx, decisions)
+}
+
+// observe returns the facts for each floating IP, apart from its address.
+func (s *service) observe() map[*floatingIP]decide.Observation {
+	p, observations := s.current(), map[*floatingIP]decide.Observation{}
+	view, viewErr := admission.ReadView(fmt.Sprintf("/proc/%d/cwd", s.saved.PID)) // the server works in its data directory
 	for _, f := range s.addresses {
 		o := decide.Observation{
-			Node: p.node, Server: s.saved.Server, IsCurrent: p.isCurrent(),
-			Holder: p.holder(f.id), Forecast: s.forecasts.of(f.id, p), Scores: p.scores(f.id),
+			Node: p.Own, Server: s.saved.Server, IsLate: viewErr == nil && s.saved.Server.IsLate(view.Members), HasLeft: s.saved.KeepOut.HasLeft,
+			IsCurrent: p.isCurrent(), IsMaintenance: p.Maintenance(p.Own), IsRunning: slices.Contains(p.Running(f.ID), p.Own),
+			Holder: p.holder(f.ID), Forecast: s.forecasts.of(f.ID, p), Scores: p.Scores(f.ID),
 		}
-		steps.Go(func() { f.step(ctx, o) })
+		if viewErr != nil && o.Server.State == decide.Primary { // as with pc.recovery=no; nothing proves a view
+			o.Forecast = decide.Unmanaged
+		}
+		observations[f] = o
 	}
-	steps.Wait()
+	return observations
 }
 
-// finishStep does what the server need not wait for.
-func (s *service) finishStep(ctx context.Context) {
+// current returns the last version of the CIB.
+func (s *service) current() placement {
+	p := s.placement
+	p.isLost = p.isLost || s.isSilent
+	return p
+}
+
+// publish publishes the name of the server, and the scores.
+func (s *service) publish(ctx context.Context) {
+	// The successor needs the name of a holder whose server has ended.
+	isHolder := func(f *floatingIP) bool { return s.placement.holder(f.ID).Node == s.placement.Own }
+	if server := &s.saved.Server; server.State != decide.Primary && server.State != decide.NonPrimary && !slices.ContainsFunc(s.addresses, isHolder) {
+		server.Name = ""
+	}
+	scores := map[string]int{}
+	for _, f := range s.addresses {
+		if s.saved.Memories[f.ID] = f.memory; isEarly(f.Resource) {
+			scores[f.ID] = f.memory.Score
+		}
+	}
+	s.publisher.publish(ctx, s.current(), s.saved.Server.Name, scores)
+}
+
+// finishStep does what clients need not wait for.
+func (s *service) finishStep(ctx context.Context, decisions map[*floatingIP]decision) {
 	server := &s.saved.Server
 	if server.State == decide.Ended {
 		server.State, s.saved.PID = decide.Unknown, 0
@@ -137,28 +217,21 @@ func (s *service) finishStep(ctx context.Context) {
 	if isNonPrimary := server.State == decide.NonPrimary; isNonPrimary && s.ready == nil {
 		var watch context.Context
 		watch, s.stopReady = context.WithCancel(ctx)
-		s.ready = watchReady(watch, isServerReady, tick)
+		s.ready = watchReady(watch, s.database.isReady, tick)
 	} else if !isNonPrimary && s.ready != nil {
 		s.stopReady()
 		s.ready = nil
 	}
-	// The successor needs the name of a holder whose server has ended.
-	isHolder := func(f *floatingIP) bool { return s.placement.holder(f.id).Node == s.placement.node }
-	if server.State == decide.Unknown && !slices.ContainsFunc(s.addresses, isHolder) {
-		server.Name = ""
-	}
-	scores := map[string]int{}
-	for _, f := range s.addresses {
-		s.saved.Memories[f.id], scores[f.id] = f.memory, f.memory.Score
-	}
-	s.publisher.publish(ctx, s.placement, server.Name, scores)
-	s.keepOut(ctx, s.saved.KeepOut.Next(*server, s.placement.allowsKeepOut(), time.Now()))
+	next := s.saved.KeepOut.Next(*server, s.current().allowsKeepOut(), time.Now())
+	next.HasLeft = s.mustLeave(ctx, decisions) || next.HasLeft && !s.current().isCurrent()
+	s.keepOut(ctx, next)
 	s.saved.save()
+	s.rememberServers()
 }
 
 // startSimulation starts a simulation if one is due, and returns the time until the next step.
 func (s *service) startSimulation(ctx context.Context) time.Duration {
-	if s.staleSince.IsZero() || s.isSimulating || !s.placement.isSettled() || s.saved.Server.State != decide.Primary {
+	if s.staleSince.IsZero() || s.isSimulating || !s.current().isSettled() || s.saved.Server.State != decide.Primary {
 		return tick
 	}
 	if wait := min(quietTime-time.Since(s.changed), maxForecastDelay-time.Since(s.staleSince)); wait > 0 {

@@ -6,13 +6,16 @@ import (
 	"errors"
 	"io/fs"
 	"log"
+	"maps"
 	"os"
+	"time"
 
+	"holdfast/agents/internal/lease"
 	"holdfast/agents/takeover/decide"
 	"holdfast/internal/atomicfile"
 )
 
-const stateFile = runDirectory + "/takeover.json"
+const stateFile = lease.Directory + "/takeover.json"
 
 // savedState is what a restarted service needs, because the server reports each view only once.
 type savedState struct {
@@ -46,9 +49,30 @@ func (s *savedState) save() {
 	text, err := json.Marshal(s)
 	if err == nil && !bytes.Equal(text, s.written) {
 		s.written = text
-		err = errors.Join(os.MkdirAll(runDirectory, 0o755), atomicfile.ReplaceWithoutSync(stateFile, text, 0o644))
+		err = errors.Join(os.MkdirAll(lease.Directory, 0o755), atomicfile.ReplaceWithoutSync(stateFile, text, 0o644))
 	}
 	if err != nil {
 		log.Printf("could not save the state for a restart of this service: %v", err)
+	}
+}
+
+// rememberServers saves the names of the servers, which the agent needs for a lost node. A node that has withdrawn its name
+// is forgotten only in a calm cluster, because Pacemaker can delete the attributes of a lost node before it marks the node.
+func (s *service) rememberServers() {
+	p := s.current()
+	p.Remembered = maps.Clone(s.servers)
+	if p.isSettled() && time.Since(s.changed) >= quietTime {
+		maps.DeleteFunc(p.Remembered, func(node, _ string) bool { return p.IsOnline(node) })
+	}
+	if maps.Equal(p.Servers(), s.servers) {
+		return
+	}
+	s.servers = p.Servers()
+	text, err := json.Marshal(s.servers)
+	if err == nil {
+		err = atomicfile.ReplaceWithoutSync(lease.ServersFile(lease.Directory), text, 0o644)
+	}
+	if err != nil {
+		log.Printf("could not save the names of the servers: %v", err)
 	}
 }

@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"holdfast/agents/internal/admission"
 	"holdfast/agents/internal/lease"
 	"holdfast/agents/takeover/decide"
 )
@@ -29,8 +30,8 @@ const (
 	maxViews    = 100 // that wait for the event loop
 )
 
-// receiveViews passes the messages on in their order. It never returns.
-func receiveViews(listener net.Listener, views chan<- view) {
+// receiveViews passes the views on in their order, and calls checkSessions for each such request. It never returns.
+func receiveViews(listener net.Listener, views chan<- view, checkSessions func(timeout time.Duration)) {
 	for {
 		conn, err := listener.Accept()
 		if err != nil {
@@ -40,6 +41,13 @@ func receiveViews(listener net.Listener, views chan<- view) {
 		}
 		_ = conn.SetReadDeadline(time.Now().Add(readTimeout)) // fails only if conn is closed
 		message, readErr := io.ReadAll(io.LimitReader(conn, maxMessage))
+		if string(message) == lease.SessionsMessage {
+			go func() {
+				defer conn.Close()
+				checkSessions(3 * admission.Timeout)
+			}()
+			continue
+		}
 		words := strings.Split(string(message), lease.Separator)
 		pid, err := strconv.Atoi(words[0])
 		if readErr != nil || err != nil || pid <= 0 {

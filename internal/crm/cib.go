@@ -100,3 +100,6 @@ func hasChanges(root *etree.Element, changes []Change) bool {
 	}
 	return true
 }
+
+// CIB returns the <cib> element of this node's CIB. It runs no tool.
+func (*Cluster) CIB(ctx context.Context) (*etree.Element, error) { return readCIB(ctx) }

@@ -1,9 +1,14 @@
 package lan
 
 import (
+	"context"
 	"encoding/binary"
+	"errors"
+	"net"
 	"net/netip"
 	"slices"
+	"syscall"
+	"time"
 
 	"golang.org/x/sys/unix"
 )
@@ -52,4 +57,14 @@ func tcpChecksum(addresses, segment []byte) uint16 {
 		sum = sum>>16 + sum&0xffff
 	}
 	return ^uint16(sum)
+}
+
+// IsAnswered reports whether a machine has ip: it accepts or refuses a connection to MariaDB's port in the given time.
+// Unlike [FindHolder], this needs no interface, and also works for IPv6.
+func IsAnswered(ctx context.Context, ip netip.Addr, wait time.Duration) bool {
+	conn, err := (&net.Dialer{Timeout: wait}).DialContext(ctx, "tcp", netip.AddrPortFrom(ip, 3306).String())
+	if err == nil {
+		conn.Close()
+	}
+	return err == nil || errors.Is(err, syscall.ECONNREFUSED)
 }

@@ -1,26 +1,24 @@
-// Package lease has what the three programs of the early takeover agree on: notify, which the server runs for each
+// Package lease has what the programs that move a floating IP agree on: notify, which the server runs for each
 // view; takeover, the service that decides; and ocf:holdfast:IPaddr2, which changes the addresses.
 // agents/takeover/DESIGN.md explains how they work together.
 package lease
 
 import (
+	"encoding/json"
+	"os"
 	"path/filepath"
 	"time"
 )
 
-// Socket is where the service receives the views. A message has the process ID of the server and the arguments of
-// wsrep_notify_cmd, separated by [Separator]. The service closes the connection when it has acted on the view.
-const Socket = "/run/holdfast-takeover.socket"
-
-// Separator separates the words of a message on [Socket].
-const Separator = "\x00"
+// Directory has the files of the agents, which are valid until the next reboot.
+const Directory = "/run/holdfast"
 
 // The hidden actions of the agent that the service runs.
 const (
 	TakeAction    = "take-lease" // adds the address for Lifetime, or renews it
 	EndAction     = "end-lease"  // removes a leased address
 	ReleaseAction = "release"    // removes the address that Pacemaker has started, and creates the ReleaseFile
-	RestoreAction = "restore"    // undoes ReleaseAction, unless Pacemaker has stopped the resource since
+	RestoreAction = "restore"    // adds an address that is released or waits, if the rules allow it
 )
 
 // Lifetime is the time after which the kernel removes a leased address that the service has not renewed.
@@ -30,8 +28,8 @@ const Lifetime = 3 * time.Second
 // time to move the resource to the node with the lease.
 const Patience = 5 * time.Second
 
-// StartFile returns the path of an empty file that exists while Pacemaker runs a resource on this node. The address itself
-// can be missing: some network managers remove it when the carrier is lost.
+// StartFile returns the path of an empty file that exists while Pacemaker runs a resource on this node that follows
+// a server. The address itself can be missing: some network managers remove it when the carrier is lost.
 func StartFile(directory, resource string) string {
 	return filepath.Join(directory, "IPaddr2-"+filepath.Base(resource)+".started")
 }
@@ -40,4 +38,21 @@ func StartFile(directory, resource string) string {
 // has given the address up. The service sets its modification time while the server is non-primary.
 func ReleaseFile(directory, resource string) string {
 	return filepath.Join(directory, "IPaddr2-"+filepath.Base(resource)+".released")
+}
+
+// WaitFile returns the path of a file that exists while Pacemaker runs a resource on this node, but the rules do not
+// allow its address yet. It has the reason. Its modification time is when another machine last answered for the address.
+func WaitFile(directory, resource string) string {
+	return filepath.Join(directory, "IPaddr2-"+filepath.Base(resource)+".waiting")
+}
+
+// ServersFile returns the path of a JSON object, in which the service remembers the name of the server of each node.
+func ServersFile(directory string) string { return filepath.Join(directory, "servers.json") }
+
+// ReadServers returns the content of the ServersFile. Without the service, it is empty.
+func ReadServers(directory string) (servers map[string]string) {
+	if text, err := os.ReadFile(ServersFile(directory)); err == nil {
+		_ = json.Unmarshal(text, &servers) // the service replaces the file atomically
+	}
+	return servers
 }

@@ -12,12 +12,14 @@ import (
 	"slices"
 	"strconv"
 	"syscall"
+	"time"
 )
 
 // The first byte of a packet in MariaDB's client/server protocol.
 const (
 	commandQuit  = 0x01
 	commandQuery = 0x03
+	commandPing  = 0x0e
 	replyOK      = 0x00
 	replyEOF     = 0xfe // during the login: the server changes the authentication plugin
 	replyError   = 0xff
@@ -44,15 +46,12 @@ type Conn struct {
 // user all privileges without a password. The deadline of ctx limits the whole session. Without a socket, the
 // error is [io/fs.ErrNotExist].
 func Open(ctx context.Context, socket string) (*Conn, error) {
-	var file syscall.Stat_t
-	if err := syscall.Stat(socket, &file); err != nil {
-		return nil, fmt.Errorf("find the socket %s: %w", socket, err)
-	}
-	owner, err := user.LookupId(strconv.Itoa(int(file.Uid)))
+	owner, err := Owner(socket)
 	if err != nil {
-		return nil, fmt.Errorf("%w of %s: %w", ErrOSUser, socket, err)
+		return nil, err
 	}
-	conn, err := Dial(ctx, socket, int(file.Uid))
+	uid, _ := strconv.Atoi(owner.Uid) // a number on Linux
+	conn, err := Dial(ctx, socket, uid)
 	if err != nil {
 		return nil, err
 	}
@@ -61,6 +60,19 @@ func Open(ctx context.Context, socket string) (*Conn, error) {
 		return nil, errors.Join(fmt.Errorf("log in as %s on %s: %w", owner.Username, socket, err), conn.Close())
 	}
 	return c, nil
+}
+
+// Owner returns the OS user that owns the socket of a server.
+func Owner(socket string) (*user.User, error) {
+	var file syscall.Stat_t
+	if err := syscall.Stat(socket, &file); err != nil {
+		return nil, fmt.Errorf("find the socket %s: %w", socket, err)
+	}
+	owner, err := user.LookupId(strconv.Itoa(int(file.Uid)))
+	if err != nil {
+		return nil, fmt.Errorf("%w of %s: %w", ErrOSUser, socket, err)
+	}
+	return owner, nil
 }
 
 // logIn answers the server's greeting, and each authentication plugin of the account, with an empty password.
@@ -111,6 +123,19 @@ func (c *Conn) Query(statement string) ([][]string, error) {
 	}
 	return rows, nil
 }
+
+// Ping checks that the session is open.
+func (c *Conn) Ping() error {
+	c.sequence = 0
+	if err := c.send([]byte{commandPing}); err != nil {
+		return err
+	}
+	_, err := c.receive()
+	return err
+}
+
+// SetDeadline replaces the deadline of the session.
+func (c *Conn) SetDeadline(deadline time.Time) error { return c.conn.SetDeadline(deadline) }
 
 // Close ends the session.
 func (c *Conn) Close() error {

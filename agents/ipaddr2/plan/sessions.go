@@ -52,18 +52,3 @@ func (d Drain) Next(sessions []Session, clients Clients) (mustWait map[netip.Add
 	}
 	return mustWait
 }
-
-// SessionsToKill returns the IDs of the sessions that can still commit although their connections have ended.
-// The server runs a statement to its end, and reads what it has received before. connected are the clients that
-// this node still has.
-//
-// If a session fits a client of both kinds, it is killed only while it runs a statement.
-func SessionsToKill(sessions []Session, ended, connected Clients) []uint64 {
-	var ids []uint64
-	for _, s := range sessions {
-		if !s.Killed && len(ended.Of(s)) > 0 && (s.Running || len(connected.Of(s)) == 0) {
-			ids = append(ids, s.ID)
-		}
-	}
-	return ids
-}

@@ -3,7 +3,6 @@ package plan
 import (
 	"maps"
 	"net/netip"
-	"slices"
 	"testing"
 )
 
@@ -49,22 +48,6 @@ func TestDrainFindsClients(t *testing.T) {
 	// The port 3 has no session, because it belongs to another service.
 	want := map[netip.AddrPort]bool{at("192.0.2.7:1"): false, at("192.0.2.7:2"): true, at("192.0.2.8:2"): true}
 	if got := (Drain{}).Next(sessions, clients); !maps.Equal(got, want) {
-		t.Errorf("got %v, want %v", got, want)
-	}
-}
-
-func TestSessionsToKill(t *testing.T) {
-	gone, both, other := netip.MustParseAddrPort("192.0.2.7:1"), netip.MustParseAddrPort("192.0.2.7:2"), netip.MustParseAddrPort("192.0.2.7:3")
-	sessions := []Session{
-		{ID: 1, Client: gone, Running: true},
-		{ID: 2, Client: gone}, // it may have received a COMMIT
-		{ID: 3, Client: gone, Running: true, Killed: true},
-		{ID: 4, Client: both, Running: true},
-		{ID: 5, Client: both},
-		{ID: 6, Client: other, Running: true},
-	}
-	got := SessionsToKill(sessions, Clients{1: {gone}, 2: {both}}, Clients{2: {both}, 3: {other}})
-	if want := []uint64{1, 2, 4}; !slices.Equal(got, want) {
 		t.Errorf("got %v, want %v", got, want)
 	}
 }

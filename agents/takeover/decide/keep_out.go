@@ -15,6 +15,8 @@ type KeepOut struct {
 	Exclusions int       // the last Server.Exclusions
 	Rejoined   time.Time // when the server was last primary again after an exclusion
 	Until      time.Time // zero if the server is not kept out
+	// HasLeft is true from [Observation.MustLeave] until the node is in contact with Pacemaker again.
+	HasLeft bool
 }
 
 // Next returns the state after an observation. isAllowed is false, for example, if no other node has published that it can serve
@@ -22,10 +24,10 @@ type KeepOut struct {
 func (k KeepOut) Next(s Server, isAllowed bool, now time.Time) KeepOut {
 	switch {
 	case s.State == Primary && s.Exclusions != k.Exclusions:
-		return KeepOut{Exclusions: s.Exclusions, Rejoined: now, Until: k.Until}
+		return KeepOut{Exclusions: s.Exclusions, Rejoined: now, Until: k.Until, HasLeft: k.HasLeft}
 	case s.State != Primary && s.State != NonPrimary:
 		return KeepOut{}
-	case k.IsOut() && (!isAllowed || !now.Before(k.Until)):
+	case !k.Until.IsZero() && (!isAllowed || !now.Before(k.Until)):
 		k.Until = time.Time{}
 	case s.State == NonPrimary && isAllowed && now.Sub(k.Rejoined) < relapseTime:
 		k.Rejoined, k.Until = time.Time{}, now.Add(keepOutTime)
@@ -34,4 +36,4 @@ func (k KeepOut) Next(s Server, isAllowed bool, now time.Time) KeepOut {
 }
 
 // IsOut reports whether the server is kept out.
-func (k KeepOut) IsOut() bool { return !k.Until.IsZero() }
+func (k KeepOut) IsOut() bool { return !k.Until.IsZero() || k.HasLeft }

@@ -5,18 +5,21 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"holdfast/agents/internal/floating"
 )
 
 // model is a cluster with one floating IP: Galera's views, the service of each node, and a Pacemaker whose messages
-// arrive late, or not at all while Corosync waits.
+// arrive late, or not at all while Corosync waits. A server that lags reports its views late, and fencing can fail.
 type model struct {
 	nodes []*modelNode
 	cib   modelCIB
 	// isStalled: Corosync waits for a node. Pacemaker does nothing, and no attribute reaches the CIB.
-	isStalled bool
-	lastView  []string // the last primary view
-	starts    int
-	history   []string
+	isStalled       bool
+	lastView        []string // the last primary view
+	starts          int
+	isFencingBroken bool
+	history         []string
 }
 
 // modelCIB is a version of the CIB.
@@ -24,6 +27,7 @@ type modelCIB struct {
 	configuration             int
 	holder                    Holder
 	scores                    map[string]int
+	lost                      []Holder        // nodes that Corosync has lost with the resource, until they are fenced
 	banned                    map[string]bool // also stands for standby
 	preferred                 string          // with the score INFINITY
 	isMaintenance, isDisabled bool
@@ -33,8 +37,13 @@ type modelNode struct {
 	name                  string
 	isOff                 bool
 	isEarlierRelease      bool
-	isRunning, isPrimary  bool // the server
-	missed                int  // primary views without the server
+	isRunning, isPrimary  bool       // the server
+	missed                int        // primary views without the server
+	view                  []string   // its last primary view, as in gvwstate.dat
+	isLagging             bool       // the server reports no view, and commits nothing
+	late                  [][]string // the arguments of notify for the views that it has not reported
+	isLost                bool       // its Corosync stands still
+	hasLeft               bool
 	server                Server
 	memory                Memory
 	address               Address
@@ -72,10 +81,24 @@ func (m *model) notify(n *modelNode, primary string, members []string) {
 	}
 	var list []string
 	for _, name := range members {
-		list = append(list, "uuid/"+name+"/192.0.2.1:0")
+		list = append(list, name+"/"+name+"/192.0.2.1:0")
 	}
-	n.server = n.server.WithView([]string{"--primary", primary, "--index", fmt.Sprint(slices.Index(members, n.name)), "--members", strings.Join(list, ",")})
-	m.step(n)
+	n.late = append(n.late, []string{"--primary", primary, "--index", fmt.Sprint(slices.Index(members, n.name)), "--members", strings.Join(list, ",")})
+	m.report(n)
+}
+
+// report passes the views of a server to its service, unless the server lags.
+func (m *model) report(n *modelNode) {
+	for !n.isLagging && len(n.late) > 0 {
+		n.server, n.late = n.server.WithView(n.late[0]), n.late[1:]
+		m.step(n)
+	}
+}
+
+// lag locks a server, or lets it catch up.
+func (m *model) lag(n *modelNode) {
+	n.isLagging = !n.isLagging && n.isRunning
+	m.report(n)
 }
 
 // formView makes these nodes the primary component. A node that rejoins first reports the views that it has missed.
@@ -90,13 +113,13 @@ func (m *model) formView(members ...*modelNode) {
 			n.missed++
 			continue
 		}
-		if !n.isPrimary && n.server.State == Primary { // after a pause
+		if !n.isPrimary && n.view != nil { // after a pause, it has not noticed
 			m.notify(n, "no", []string{n.name})
 		}
 		for ; n.missed > 0; n.missed-- {
 			m.notify(n, "yes", []string{"another"})
 		}
-		n.isPrimary = true
+		n.isPrimary, n.view = true, m.lastView
 		m.notify(n, "yes", m.lastView)
 	}
 }
@@ -142,13 +165,13 @@ func (m *model) launch(n *modelNode) {
 
 // rejoin lets a server join the primary component. Without one, all running servers form it.
 func (m *model) rejoin(n *modelNode) {
-	if n.isOff || n.isPrimary {
+	if n.isOff || n.isPrimary || n.hasLeft {
 		return
 	}
 	m.launch(n)
 	members := append(m.primaries(), n)
 	if len(members) == 1 {
-		members = slices.DeleteFunc(slices.Clone(m.nodes), func(n *modelNode) bool { return !n.isRunning })
+		members = slices.DeleteFunc(slices.Clone(m.nodes), func(n *modelNode) bool { return !n.isRunning || n.hasLeft })
 	}
 	m.formView(members...)
 }
@@ -159,27 +182,70 @@ func (m *model) kill(n *modelNode) {
 		m.step(n)
 		n.server.State = Unknown
 	}
-	n.isRunning = false
+	n.isRunning, n.isLagging, n.hasLeft, n.late, n.view = false, false, false, nil, nil
 	m.exclude(n)
 }
 
 func (m *model) powerOff(n *modelNode) {
-	*n = modelNode{name: n.name, isOff: true, isEarlierRelease: n.isEarlierRelease, isPrimary: n.isPrimary}
+	*n = modelNode{name: n.name, isOff: true, isEarlierRelease: n.isEarlierRelease, isPrimary: n.isPrimary, isLost: n.isLost}
 	m.isStalled = true
 	m.exclude(n)
 }
 
-// resume ends the wait of Corosync. Lost nodes are fenced, and boot.
+// lose stops the Corosync of a node. Its server goes on.
+func (m *model) lose(n *modelNode) {
+	n.isLost, m.isStalled = true, true
+	m.step(n)
+}
+
+// resume ends the wait of Corosync, which delivers the scores that were sent meanwhile. Lost nodes are fenced and boot,
+// unless fencing fails.
 func (m *model) resume() {
 	m.isStalled = false
 	for _, n := range m.nodes {
-		if n.isOff {
-			n.isOff = false
-			delete(m.cib.scores, n.name)
-			if m.cib.holder.Node == n.name {
-				m.cib.holder = Holder{}
-			}
+		if n.isLost = n.isLost || n.isOff; !n.isLost {
+			m.cib.scores[n.name] = n.memory.Score
+			continue
 		}
+		delete(m.cib.scores, n.name)
+		if m.cib.holder.Node == n.name {
+			m.cib.lost, m.cib.holder = append(m.cib.lost, m.cib.holder), Holder{}
+		}
+	}
+	for _, n := range m.nodes {
+		if n.isLost && !m.isFencingBroken {
+			m.powerOff(n)
+			n.isOff, n.isLost, m.isStalled = false, false, false
+			m.cib.lost = slices.DeleteFunc(slices.Clone(m.cib.lost), func(h Holder) bool { return h.Node == n.name })
+		}
+	}
+}
+
+// hasRival is the check of the agent before it adds the address. It reads the present CIB, and gvwstate.dat.
+func (m *model) hasRival(n *modelNode) bool {
+	var claims []floating.Claim
+	for _, other := range m.nodes {
+		isLost := slices.ContainsFunc(m.cib.lost, func(h Holder) bool { return h.Node == other.name })
+		if other != n && (isLost || m.cib.holder.Node == other.name || m.cib.scores[other.name] >= floating.LeaseScore) {
+			claims = append(claims, floating.Claim{Node: other.name, Server: other.name})
+		}
+	}
+	peers := n.view
+	if !n.isPrimary {
+		peers = []string{""}
+	}
+	_, exists := floating.Nodes{}.Rival(claims, peers)
+	return exists
+}
+
+// leave takes a holder out of the view if it is on its own, and cannot serve.
+func (m *model) leave(n *modelNode) {
+	if !n.isOff && !n.hasLeft && m.observe(n).MustLeave(!n.isLagging) {
+		m.log("%s leaves the view", n.name)
+		n.hasLeft = true
+		m.step(n)
+		m.exclude(n)
+		m.notice(n)
 	}
 }
 
@@ -190,29 +256,46 @@ func (m *model) configure(change func(*modelCIB)) {
 	}
 }
 
-// step runs one decision of the service of a node.
+func (m *model) observe(n *modelNode) Observation {
+	o := Observation{
+		Node: n.name, Server: n.server, IsLate: n.server.IsLate(n.view), HasLeft: n.hasLeft, Address: n.address, IsCurrent: !n.isLost,
+		IsMaintenance: n.cib.isMaintenance, IsRunning: n.cib.holder.Node == n.name, Holder: n.cib.holder, Scores: n.cib.scores,
+	}
+	if n.forecastConfiguration == n.cib.configuration && n.forecastHolder == n.cib.holder.Node {
+		o.Forecast = n.forecast
+	}
+	return o
+}
+
+// step runs one decision of the service of a node, and the action of the agent.
 func (m *model) step(n *modelNode) {
 	if n.isOff || n.isEarlierRelease {
 		return
 	}
-	o := Observation{Node: n.name, Server: n.server, Address: n.address, IsCurrent: true, Holder: n.cib.holder, Scores: n.cib.scores}
-	if n.forecastConfiguration == n.cib.configuration && n.forecastHolder == n.cib.holder.Node {
-		o.Forecast = n.forecast
-	}
 	var action Action
-	action, n.memory = Next(o, n.memory)
+	action, n.memory = Next(m.observe(n), n.memory)
+	if action == Lease && !m.isStalled {
+		m.cib.scores[n.name] = n.memory.Score
+	}
 	before := n.address
 	switch action {
 	case Lease:
-		n.address = Leased
+		if n.address == Leased || !m.hasRival(n) {
+			n.address = Leased
+		}
 	case EndLease:
 		if n.address == Leased {
 			n.address = Absent
 		}
 	case Release, Wait:
 		n.address, n.releaseAge = Released, 0
-	case Restore:
-		n.address = Started
+	case Restore, Reclaim:
+		if action == Reclaim && m.addresses() != "" {
+			break
+		}
+		if n.address = Started; m.hasRival(n) {
+			n.address = Waiting
+		}
 	case None:
 	}
 	if n.address != before {
@@ -222,7 +305,7 @@ func (m *model) step(n *modelNode) {
 
 // exchange sends the attributes of a node, and gives it the present CIB.
 func (m *model) exchange(n *modelNode) {
-	if m.isStalled || n.isOff {
+	if m.isStalled || n.isOff || n.isLost {
 		return
 	}
 	m.cib.scores[n.name] = n.memory.Score
@@ -236,7 +319,7 @@ func (m *model) exchange(n *modelNode) {
 
 // simulate updates the forecast of a node.
 func (m *model) simulate(n *modelNode) {
-	if n.server.State != Primary {
+	if n.server.State != Primary || n.isLost {
 		return
 	}
 	n.forecastConfiguration, n.forecastHolder = n.cib.configuration, n.cib.holder.Node
@@ -257,7 +340,7 @@ func (m *model) simulate(n *modelNode) {
 func (m *model) place(c modelCIB, failed string) string {
 	best, bestScore := "", -1
 	for _, n := range m.nodes {
-		if c.isDisabled || c.banned[n.name] || n.name == failed || !n.isRunning {
+		if c.isDisabled || c.banned[n.name] || n.name == failed || !n.isRunning || n.isLost {
 			continue
 		}
 		score := 2 * c.scores[n.name]
@@ -289,7 +372,13 @@ func (m *model) act() {
 		m.log("Pacemaker starts it on %s", target)
 		m.starts++
 		n := m.node(target)
-		n.address, m.cib.holder = Started, Holder{Node: target, Server: n.server.Name, Start: fmt.Sprint(m.starts)}
+		m.cib.holder = Holder{Node: target, Server: n.server.Name, Start: fmt.Sprint(m.starts)}
+		if n.address == Leased || n.isEarlierRelease || !m.hasRival(n) {
+			n.address = Started
+		} else {
+			n.address = Waiting
+		}
+		m.step(n)
 	}
 }
 
@@ -297,6 +386,8 @@ func (m *model) act() {
 func (m *model) passSecond() {
 	for _, n := range m.nodes {
 		n.releaseAge++
+		m.step(n)
+		m.leave(n)
 		m.exchange(n)
 		m.simulate(n)
 		m.exchange(n)
@@ -319,4 +410,14 @@ func (m *model) addresses() string {
 		}
 	}
 	return strings.Join(names, " ")
+}
+
+// writers returns the nodes on which a client of the floating IP can commit.
+func (m *model) writers() (names []string) {
+	for _, n := range m.nodes {
+		if (n.address == Started || n.address == Leased) && n.isPrimary && len(n.late) == 0 {
+			names = append(names, n.name)
+		}
+	}
+	return names
 }

@@ -11,6 +11,7 @@ const (
 	Started          // Pacemaker has added it
 	Leased           // the node has it for a limited time
 	Released         // Pacemaker has added it, and the node has given it up
+	Waiting          // Pacemaker has started it, and the rules do not allow the address yet
 )
 
 // Forecast states where Pacemaker's scheduler would run a resource if the node that has it failed.
@@ -44,12 +45,16 @@ const (
 type Observation struct {
 	Node    string // this node
 	Server  Server
+	IsLate  bool // see [Server.IsLate]
+	HasLeft bool // see [KeepOut]
 	Address Address
-	// IsCurrent is false if this node has no quorum or no Pacemaker. The following fields are then the last known ones.
-	IsCurrent bool
-	Holder    Holder
-	Forecast  Forecast
-	Scores    map[string]int // by node, as in the CIB
+	// IsCurrent is false if this node has no quorum, no Corosync or no Pacemaker. The following fields are then the last known ones.
+	IsCurrent     bool
+	IsMaintenance bool
+	IsRunning     bool // Pacemaker has started the resource on this node, and has not completed its stop
+	Holder        Holder
+	Forecast      Forecast
+	Scores        map[string]int // by node, as in the CIB
 }
 
 // Memory is what one decision passes to the next. The zero value is valid.
@@ -72,20 +77,27 @@ const (
 	EndLease Action = "end lease" // remove the leased address, and end its connections
 	Release  Action = "release"   // remove the started address, and end its connections
 	Wait     Action = "wait"      // leave the address released, and let its monitor succeed
-	Restore  Action = "restore"   // add the released address again
+	Restore  Action = "restore"   // add the address that is released or waits, if the rules allow it
+	Reclaim  Action = "reclaim"   // like Restore, unless another machine answers for the address
 )
+
+// Adds reports whether an action adds the address. It then needs a server that commits; all others must precede the
+// commits of a new view.
+func (a Action) Adds() bool { return a == Lease || a == Restore || a == Reclaim }
 
 // Next returns what this node does with a floating IP, and the memory for the next call.
 func Next(o Observation, m Memory) (Action, Memory) {
 	action := None
 	switch {
-	case o.Address == Started:
+	case o.Address == Started, o.Address == Waiting:
 		m.Replaced = ""
 		if o.Server.State == Primary {
 			m.Exclusions = o.Server.Exclusions
 		}
 		if o.isReplaceable() || m.IsKept && o.highestOtherScore() >= LeaseScore {
 			action = Release
+		} else if o.Address == Waiting && o.IsCurrent {
+			action = Restore
 		}
 	case o.Address == Released:
 		action = o.afterRelease(m)
@@ -97,15 +109,17 @@ func Next(o Observation, m Memory) (Action, Memory) {
 	case o.Address == Leased, m.Replaced != "":
 		action, m.Replaced = EndLease, ""
 	}
-	m.IsKept = action == Restore || action == None && o.Address == Started && (m.IsKept || o.Server.State == NonPrimary)
+	m.IsKept = o.Address == Released && action.Adds() || action == None && o.Address == Started && (m.IsKept || o.Server.State == NonPrimary)
 	m.Score = o.score(action, m.Score)
 	return action, m
 }
 
-// isReplaceable reports whether a successor would take the address from this node. It needs the name of the server,
-// which has none before its first primary view.
+// isReplaceable reports whether another node may take the address from this one: with a lease, or with a start after
+// Corosync has lost this node. Both need the name of the server, which has none before its first primary view. In
+// maintenance mode, Pacemaker may be stopped, and then nothing would add the address again.
 func (o Observation) isReplaceable() bool {
-	return (o.Server.State == NonPrimary || o.Server.State == Ended) && o.Server.Name != "" && o.highestOtherScore() > 0
+	isOutside := (o.Server.State == NonPrimary || o.Server.State == Ended) && o.Server.Name != ""
+	return o.HasLeft || isOutside && (o.highestOtherScore() > 0 || !o.IsMaintenance)
 }
 
 // afterRelease decides for a holder that has given the address up. It adds the address again only if no other node can
@@ -113,13 +127,27 @@ func (o Observation) isReplaceable() bool {
 func (o Observation) afterRelease(m Memory) Action {
 	other := o.highestOtherScore()
 	switch {
-	case o.Server.State == NonPrimary:
+	case o.Server.State == NonPrimary || o.HasLeft:
 		return Wait
-	case o.canServe() && o.Holder.Node == o.Node && (other == 0 || other < LeaseScore && o.Server.Exclusions == m.Exclusions):
+	case !o.canServe() || o.IsLate || o.Holder.Node != o.Node || other >= LeaseScore:
+		return None
+	case o.Server.Exclusions == m.Exclusions:
 		return Restore
+	case other == 0: // after a long pause, the CIB may not show yet that Pacemaker has started it elsewhere
+		return Reclaim
 	}
 	return None
 }
+
+// MustLeave reports whether the server must leave Galera's view, so that another node may add the address. Pacemaker cannot
+// move it from a node that it has lost, and the other node waits as long as this one may serve. isServing is false if clients
+// cannot commit here. Without this server, the others must still be a majority.
+func (o Observation) MustLeave(isServing bool) bool {
+	return o.IsOnItsOwn() && o.Server.State == Primary && len(o.Server.Members) > 2 && (o.Address != Started || !isServing)
+}
+
+// IsOnItsOwn reports whether this node is the holder, and Pacemaker cannot act on it.
+func (o Observation) IsOnItsOwn() bool { return o.IsRunning && !o.IsCurrent && !o.IsMaintenance }
 
 // takesLease reports whether this node replaces the holder. Its score must be in the CIB, because a holder gives the
 // address up only if it sees a successor.
@@ -137,7 +165,7 @@ func (o Observation) keepsLease(m Memory) bool {
 func (o Observation) canServe() bool { return o.Server.State == Primary && o.IsCurrent }
 
 func (o Observation) isHolderExcluded() bool {
-	return o.Holder.Server != "" && o.Holder.Node != o.Node && !slices.Contains(o.Server.Members, o.Holder.Server)
+	return !o.IsLate && o.Holder.Server != "" && o.Holder.Node != o.Node && !slices.Contains(o.Server.Members, o.Holder.Server)
 }
 
 func (o Observation) highestOtherScore() int {

@@ -7,19 +7,24 @@ import (
 )
 
 // TestRandomEvents mixes faults, changes of an administrator and late messages. When all is calm, exactly one node has
-// the address, and it is the one that Pacemaker names. Meanwhile, a server that knows that it is not primary has no lease.
+// the address, and it is the one that Pacemaker names. Meanwhile, a server that knows that it is not primary has no lease,
+// and at most one node commits for clients of the address.
 func TestRandomEvents(t *testing.T) {
 	events := strings.Fields(`exclude exclude notice notice rejoin rejoin rejoin kill launch power-off outage stall resume resume
-		exchange exchange exchange simulate simulate act act second second settle ban prefer maintenance disable`)
+		exchange exchange exchange simulate simulate act act second second settle ban prefer maintenance disable lag lag lose fencing`)
 	leases := 0
 	for seed := range uint64(3000) {
 		r := rand.New(rand.NewPCG(seed, 0))
-		m := newModel(3+2*r.IntN(2), []string{"", "", "", "db1", "db2", "db3"}[r.IntN(6)])
+		earlierRelease := []string{"", "", "", "db1", "db2", "db3"}[r.IntN(6)]
+		m := newModel(3+2*r.IntN(2), earlierRelease)
 		fail := func(problem string) {
 			t.Fatalf("seed %d: %s; the address is on %q, and Pacemaker names %q\n%s", seed, problem, m.addresses(), m.cib.holder.Node, strings.Join(m.history, "\n"))
 		}
 		for range 40 {
 			m.run(events[r.IntN(len(events))], m.nodes[r.IntN(len(m.nodes))].name)
+			if writers := m.writers(); len(writers) > 1 && earlierRelease == "" {
+				fail(strings.Join(writers, " and ") + " commit")
+			}
 			for _, n := range m.nodes {
 				if n.address == Leased {
 					leases++
@@ -29,9 +34,13 @@ func TestRandomEvents(t *testing.T) {
 				}
 			}
 		}
+		m.isFencingBroken = false
 		m.run("resume", "")
 		m.configure(func(c *modelCIB) { c.isMaintenance, c.isDisabled, c.banned[m.nodes[0].name] = false, false, false })
 		for _, n := range m.nodes {
+			if n.isLagging {
+				m.run("lag", n.name)
+			}
 			m.run("rejoin", n.name)
 		}
 		m.settle()

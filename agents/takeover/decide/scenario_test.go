@@ -26,6 +26,9 @@ func play(t *testing.T, m *model, script string) {
 		default:
 			m.run(verb, argument)
 		}
+		if writers := m.writers(); len(writers) > 1 {
+			t.Fatalf("%v both commit; history:\n%s", writers, strings.Join(m.history, "\n"))
+		}
 	}
 }
 
@@ -41,6 +44,9 @@ func (m *model) run(event, node string) {
 		"power-off":   func() { m.powerOff(m.node(node)) },
 		"exchange":    func() { m.exchange(m.node(node)) },
 		"simulate":    func() { m.simulate(m.node(node)) },
+		"lag":         func() { m.lag(m.node(node)) },
+		"lose":        func() { m.lose(m.node(node)) },
+		"fencing":     func() { m.isFencingBroken = !m.isFencingBroken },
 		"outage":      m.cutAll,
 		"stall":       func() { m.isStalled = true },
 		"resume":      m.resume,
@@ -77,17 +83,26 @@ func TestScenarios(t *testing.T) {
 		{"two takeovers in turn", 5, "", "power-off db1; resume; settle; power-off db2; = db3*; resume; settle; = db3; starts 2"},
 		{"banned node is no successor", 3, "", "ban db2; settle; power-off db1; = db3*; resume; settle; = db3"},
 		{"ban just before the failure", 3, "", "ban db2; exchange db2; power-off db1; = ; settle; = ; resume; settle; = db3"},
-		{"all others are banned", 3, "", "ban db2; ban db3; settle; stall; exclude db1; notice db1; = db1; rejoin db1; resume; settle; = db1; starts 0"},
+		{"all others are banned", 3, "", "ban db2; ban db3; settle; stall; exclude db1; notice db1; = ; rejoin db1; = db1; resume; settle; = db1; starts 0"},
 		{"ban during a lease", 3, "", "power-off db1; resume; ban db2; exchange db2; simulate db2; = ; settle; = db3"},
 		{"disabled during a lease", 3, "", "power-off db1; resume; disable; settle; = "},
 		{"holder is preferred", 3, "", "prefer db1; settle; exclude db1; notice db1; settle; = db2*; rejoin db1; second; = db2*; settle; = db1; starts 1"},
 		{"start on a server that joins", 3, "", "kill db3; launch db3; prefer db3; act; act; exchange db3; = db3; rejoin db3; = db3; settle; starts 1"},
 		{"holder has not seen its successor", 3, "", "prefer db1; ban db2; ban db3; settle; ban db2; exchange db2; simulate db2; exchange db2; " +
-			"exclude db1; rejoin db1; = db1 db2*; exchange db2; exchange db1; = db2*; settle; = db1; starts 1"},
+			"exclude db1; rejoin db1; = db2*; exchange db2; exchange db1; = db2*; settle; = db1; starts 1"},
 		{"maintenance mode", 3, "", "maintenance; settle; exclude db1; notice db1; settle; = db1; rejoin db1; maintenance; settle; = db1; starts 0"},
 		{"maintenance mode begins during a lease", 3, "", "exclude db1; notice db1; maintenance; settle; rejoin db1; settle; = db2*; maintenance; settle; = db2"},
+		{"successor has reported a view without the holder, and lags", 3, "", "prefer db3; settle; kill db1; lag db2; rejoin db1; prefer; ban db3; settle; = db1; settle; = db1; starts 2"},
+		{"successor lags at a power cut", 3, "", "lag db2; power-off db1; = ; lag db2; = db2*"},
+		{"Corosync of the holder stands still", 3, "", "lose db1; settle; = db1; resume; settle; = db2; starts 1"},
+		{"and fencing fails", 3, "", "fencing; lose db1; resume; settle; = db1; starts 1; fencing; resume; settle; = db2; starts 1"},
+		{"and then it loses its power", 3, "", "fencing; lose db1; resume; settle; power-off db1; = db2; starts 1"},
+		{"and then it cannot serve", 3, "", "fencing; lose db1; resume; settle; lag db1; second; = db2; lag db1; rejoin db1; settle; = db2"},
+		{"and it was excluded for a moment", 3, "", "fencing; ban db2; ban db3; settle; ban db3; lose db1; exclude db1; rejoin db1; resume; = ; settle; = db3"},
+		{"and the node that waits fails", 5, "", "fencing; lose db1; resume; settle; kill db2; settle; = db1"},
+		{"successor without Corosync takes no lease", 5, "", "fencing; lose db2; resume; settle; power-off db1; = db3*"},
 		{"holder has an earlier release", 3, "db1", "power-off db1; settle; = ; resume; settle; = db2"},
-		{"successor has an earlier release", 3, "db2", "ban db3; settle; stall; exclude db1; notice db1; = db1; rejoin db1; = db1"},
+		{"successor has an earlier release", 3, "db2", "ban db3; settle; stall; exclude db1; notice db1; = ; rejoin db1; = db1"},
 	} {
 		t.Run(s.name, func(t *testing.T) { play(t, newModel(s.size, s.earlierRelease), s.script) })
 	}

@@ -22,6 +22,7 @@ type Server struct {
 	State   State
 	Name    string   // its wsrep_node_name; "" before its first primary view
 	Members []string // the names in its last primary view
+	UUIDs   []string // of these members, sorted
 	// Exclusions counts the primary views that the other servers formed without this one, after it had been a member.
 	Exclusions int
 }
@@ -35,11 +36,11 @@ func (s Server) WithView(args []string) Server {
 		}
 		return ""
 	}
-	var members []string
+	var members, uuids []string
 	for member := range strings.SplitSeq(option("--members"), ",") {
-		_, rest, _ := strings.Cut(member, "/") // UUID/NAME/ADDRESS
+		uuid, rest, _ := strings.Cut(member, "/") // UUID/NAME/ADDRESS
 		name, _, _ := strings.Cut(rest, "/")
-		members = append(members, name)
+		members, uuids = append(members, name), append(uuids, uuid)
 	}
 	index, err := strconv.Atoi(option("--index"))
 	isMember := err == nil && index >= 0 && index < len(members)
@@ -49,7 +50,7 @@ func (s Server) WithView(args []string) Server {
 	case isMember && slices.Contains(slices.Delete(slices.Clone(members), index, index+1), members[index]):
 		s.State, s.Name = Unknown, "" // the other nodes could not see its exclusion
 	case isMember:
-		s.State, s.Name, s.Members = Primary, members[index], members
+		s.State, s.Name, s.Members, s.UUIDs = Primary, members[index], members, slices.Sorted(slices.Values(uuids))
 	default:
 		s.State = NonPrimary
 		if s.Name != "" {
@@ -57,4 +58,10 @@ func (s Server) WithView(args []string) Server {
 		}
 	}
 	return s
+}
+
+// IsLate reports whether the last primary view that the server has reported differs from Galera's present one, which has
+// these UUIDs. A server reports a view only after it has applied all earlier writes.
+func (s Server) IsLate(uuids []string) bool {
+	return !slices.Equal(s.UUIDs, slices.Sorted(slices.Values(uuids)))
 }

@@ -17,6 +17,7 @@ func TestWithView(t *testing.T) {
 		joined = "--primary yes --index 2 --members 095d6dba/db3/192.168.205.73:0,15699629/db1/[fd00::71]:0,95491b62/db2/192.168.205.72:0"
 	)
 	all := []string{"db3", "db1", "db2"}
+	uuids := []string{"095d6dba", "15699629", "95491b62"}
 	var s Server
 	for _, step := range []struct {
 		args string
@@ -24,11 +25,11 @@ func TestWithView(t *testing.T) {
 	}{
 		{alone, Server{State: NonPrimary}},
 		{missed, Server{State: NonPrimary}},
-		{joined, Server{Primary, "db2", all, 0}},
-		{alone, Server{NonPrimary, "db2", all, 0}},
-		{missed, Server{NonPrimary, "db2", all, 1}},
-		{joined, Server{Primary, "db2", all, 1}},
-		{"--primary yes --index 7 --members", Server{NonPrimary, "db2", all, 2}},
+		{joined, Server{Primary, "db2", all, uuids, 0}},
+		{alone, Server{NonPrimary, "db2", all, uuids, 0}},
+		{missed, Server{NonPrimary, "db2", all, uuids, 1}},
+		{joined, Server{Primary, "db2", all, uuids, 1}},
+		{"--primary yes --index 7 --members", Server{NonPrimary, "db2", all, uuids, 2}},
 	} {
 		s = s.WithView(strings.Fields("--status synced --uuid 095faf8e " + step.args))
 		if diff := cmp.Diff(step.want, s); diff != "" {

@@ -1,4 +1,4 @@
-package main
+package monitor
 
 import (
 	"testing"
@@ -9,13 +9,13 @@ import (
 func TestRepeatDuring(t *testing.T) {
 	polls := 0
 	polled := make(chan struct{})
-	clock{}.RepeatDuring(time.Millisecond, func() {
+	SystemClock{}.RepeatDuring(time.Millisecond, func() {
 		if polls++; polls == 3 {
 			close(polled)
 		}
 	}, func() { <-polled })
 	before := polls
-	clock{}.RepeatDuring(time.Hour, func() { t.Error("poll was called before the first interval had passed") }, func() {})
+	SystemClock{}.RepeatDuring(time.Hour, func() { t.Error("poll was called before the first interval had passed") }, func() {})
 	if polls != before || polls < 3 {
 		t.Errorf("poll was called %d times before the return, and %d times in total", before, polls)
 	}
@@ -29,7 +29,7 @@ func TestRepeatDuringPanic(t *testing.T) {
 		}
 	}()
 	polled := make(chan struct{})
-	clock{}.RepeatDuring(time.Millisecond, func() {
+	SystemClock{}.RepeatDuring(time.Millisecond, func() {
 		defer close(polled)
 		panic("test")
 	}, func() { <-polled })

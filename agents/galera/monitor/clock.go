@@ -1,4 +1,4 @@
-package main
+package monitor
 
 import (
 	"context"
@@ -6,16 +6,16 @@ import (
 	"time"
 )
 
-// clock implements Clock with the real time.
-type clock struct{}
+// SystemClock implements [Clock] with the real time.
+type SystemClock struct{}
 
 // Now implements Clock. It returns the current time.
-func (clock) Now() time.Time { return time.Now() }
+func (SystemClock) Now() time.Time { return time.Now() }
 
 // RepeatDuring implements Clock. It calls do, and meanwhile calls poll at each interval. If do is
 // fast, it starts no goroutine. If poll panics, RepeatDuring panics, because the ocf package cannot
 // catch a panic in another goroutine.
-func (clock) RepeatDuring(every time.Duration, poll, do func()) {
+func (SystemClock) RepeatDuring(every time.Duration, poll, do func()) {
 	var polling sync.Mutex
 	var over bool
 	var panicked any
@@ -41,8 +41,8 @@ func (clock) RepeatDuring(every time.Duration, poll, do func()) {
 	}
 }
 
-// Sleep implements Clock. It waits for d, or until ctx ends.
-func (clock) Sleep(ctx context.Context, d time.Duration) error {
+// Sleep waits for d, or until ctx ends.
+func (SystemClock) Sleep(ctx context.Context, d time.Duration) error {
 	select {
 	case <-ctx.Done():
 		return ctx.Err()

@@ -1,0 +1,136 @@
+// Package admission decides what the sessions of this node's server may do, as the node gets and loses a floating IP.
+// New sessions wait for the writes of other nodes unless the node is the only writer (waits.go). The sessions of a node
+// that was the writer end (sessions.go). ocf:holdfast:IPaddr2 does this when it changes an address, and
+// holdfast-takeover.service at all other times. agents/ipaddr2/DESIGN.md has the argument.
+package admission
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"holdfast/agents/internal/lease"
+	"holdfast/agents/internal/localdb"
+)
+
+// Server is the server of this node.
+type Server struct {
+	Directory string // for the files that the programs share
+}
+
+func (s Server) path(name string) string { return filepath.Join(s.Directory, "server."+name) }
+
+// Socket returns the path of the server's socket.
+func (s Server) Socket() string {
+	if socket, err := os.Readlink(s.path("socket")); err == nil {
+		return socket
+	}
+	return localdb.DefaultSocket
+}
+
+// SetSocket stores the path of the server's socket, which only ocf:holdfast:galera reads from the configuration.
+func (s Server) SetSocket(socket string) error {
+	if s.Socket() == socket {
+		return nil
+	}
+	_ = os.Remove(s.path("socket")) // Symlink fails if it stays
+	return errors.Join(os.MkdirAll(s.Directory, 0o755), os.Symlink(socket, s.path("socket")))
+}
+
+// HasFreshReads returns what [Server.SetFreshReads] has stored; true by default.
+func (s Server) HasFreshReads() bool {
+	_, err := os.Stat(s.path("old-reads"))
+	return err != nil
+}
+
+// SetFreshReads stores the parameter fresh_reads for the actions that must work without the CIB.
+func (s Server) SetFreshReads(isOn bool) error {
+	if isOn {
+		return s.removeFile("old-reads")
+	}
+	return s.writeFile("old-reads", 0)
+}
+
+// Lock makes a change of an address and the change of the sessions one step, for all processes of this node.
+func (s Server) Lock(ctx context.Context) (unlock func()) {
+	ctx, cancel := context.WithTimeout(ctx, lockTimeout)
+	defer cancel()
+	return lease.Lock(ctx, s.path("lock"))
+}
+
+// lockTimeout limits Lock. The owner of the lock waits for at most [Timeout].
+const lockTimeout = 2 * Timeout
+
+// Timeout is the time for the statements of one change, which normally take some milliseconds.
+const Timeout = time.Second
+
+// readFile returns the content of a file that was written for the running server. A server creates its socket at each start.
+func (s Server) readFile(name string) (content int, exists bool) {
+	var started int64
+	text, _ := os.ReadFile(s.path(name)) // an empty text has no number
+	_, err := fmt.Sscan(string(text), &started, &content)
+	return content, err == nil && started == s.startTime()
+}
+
+func (s Server) writeFile(name string, content int) error {
+	return errors.Join(os.MkdirAll(s.Directory, 0o755), os.WriteFile(s.path(name), fmt.Appendln(nil, s.startTime(), content), 0o644))
+}
+
+func (s Server) removeFile(name string) error {
+	if err := os.Remove(s.path(name)); !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return nil
+}
+
+func (s Server) startTime() int64 {
+	info, err := os.Stat(s.Socket())
+	if err != nil {
+		return 0
+	}
+	return info.ModTime().UnixNano()
+}
+
+// Conn is a session of Holdfast on the server. It waits for no other node, and also works outside of the primary component.
+type Conn struct {
+	*localdb.Conn
+	server Server
+}
+
+// Open opens a session. The deadline of ctx limits all its statements.
+func (s Server) Open(ctx context.Context) (*Conn, error) {
+	conn, err := localdb.Open(ctx, s.Socket())
+	if err != nil {
+		return nil, err
+	}
+	// With wsrep_on, a non-primary server refuses KILL.
+	if _, err := conn.Query("SET SESSION wsrep_sync_wait=0, wsrep_on=OFF, max_statement_time=0, autocommit=1"); err != nil {
+		return nil, errors.Join(err, conn.Close())
+	}
+	return &Conn{conn, s}, nil
+}
+
+// IsLoginDenied reports whether an error of [Server.Open] means that the account is missing or has a password. Then
+// no later attempt succeeds either.
+func IsLoginDenied(err error) bool {
+	const wrongPassword, hostDenied, noPassword, accountLocked = 1045, 1130, 1698, 4151
+	refusal, ok := errors.AsType[*localdb.Error](err)
+	return ok && slices.Contains([]int{wrongPassword, hostDenied, noPassword, accountLocked}, refusal.Number)
+}
+
+// Value returns the last column of the only row of a query.
+func (c *Conn) Value(query string) (string, error) {
+	rows, err := c.Query(query)
+	if err != nil {
+		return "", err
+	}
+	if len(rows) != 1 {
+		return "", fmt.Errorf("%s returns %d rows, not one", query, len(rows))
+	}
+	return rows[0][len(rows[0])-1], nil
+}

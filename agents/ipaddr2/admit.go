@@ -1,0 +1,198 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"holdfast/agents/internal/admission"
+	"holdfast/agents/internal/floating"
+	"holdfast/agents/ipaddr2/plan"
+	"holdfast/cib"
+	"holdfast/internal/crm"
+	"holdfast/ocf"
+)
+
+// This file has the rules 1 and 3 of DESIGN.md: what a node does before it adds an address that follows a server.
+// withdraw.go has the rule 2.
+
+const (
+	// cibTimeout limits a query of the CIB, which normally takes some milliseconds.
+	cibTimeout = time.Second
+	// answerTimeout is the time in which a machine with the address answers.
+	answerTimeout = 300 * time.Millisecond
+	// silenceLimit is how long a lost holder that does not follow the rules must not answer before it counts as gone.
+	silenceLimit = 5 * time.Second
+)
+
+// waitError means that the rules do not allow the address yet.
+type waitError struct {
+	value string // of the attribute with floating.WaitingSuffix
+	error
+}
+
+func waitForServer(err error) error { return waitError{floating.WaitsForServer, err} }
+
+// situation is what the CIB has about a resource that follows a server.
+type situation struct {
+	floating.Configuration
+	floating.Nodes
+}
+
+// readSituation returns nil for a resource that follows no server.
+func (a *agent) readSituation(ctx context.Context, req *ocf.Request, s settings) (*situation, error) {
+	if s.namespace != "" { // there, the agent has no connection to Pacemaker
+		return nil, nil
+	}
+	ctx, cancel := limitWait(ctx, cibTimeout)
+	defer cancel()
+	root, err := a.cluster.CIB(ctx)
+	if err != nil {
+		// Outside of a cluster or without a server, the address needs no rules, and must not depend on the CIB.
+		if req.Meta.OnNode() == "" || !a.server.Exists() {
+			return nil, nil
+		}
+		return nil, waitForServer(fmt.Errorf("read the CIB: %w", err))
+	}
+	configuration := floating.Read(root)
+	if !configuration.Has(req.Resource()) {
+		return nil, nil
+	}
+	document, err := cib.New(root)
+	if err != nil {
+		return nil, waitForServer(fmt.Errorf("read the CIB: %w", err))
+	}
+	return &situation{configuration, floating.Nodes{State: document.State(), Own: req.Meta.OnNode(), Remembered: a.state.Servers()}}, nil
+}
+
+// followsServer reports whether the rules apply to a resource that this node may have.
+func (a *agent) followsServer(ctx context.Context, req *ocf.Request, s settings) bool {
+	if req.Params.Bool("early_takeover") || a.state.IsStarted(req.Instance) {
+		return true
+	}
+	now, err := a.readSituation(ctx, req, s)
+	return now != nil || err != nil
+}
+
+// admit calls add, which adds the address, as soon as no other node can serve it, and this node's clients cannot read old
+// data. If that is not so, the error is a [waitError]. For an address that follows no server, now is nil, and admit only
+// waits for a while.
+func (a *agent) admit(ctx context.Context, req *ocf.Request, s settings, now *situation, add func() error) error {
+	if now == nil {
+		_ = a.catchUp(ctx, s) // the node may have no server at all
+		return add()
+	}
+	// The rule 3 comes first: the causal read must follow the last write of the last holder.
+	if err := a.checkNoRival(ctx, req, s, now); err != nil {
+		return err
+	}
+	isWriter := !floating.IsForReading(req.Resource())
+	var lag error
+	if isWriter || !now.FreshReads {
+		lag = a.catchUp(ctx, s)
+	}
+	// A holder that was outside of the view may have rejoined meanwhile. It may then have the address again.
+	if lag != nil {
+		if err := a.checkNoRival(ctx, req, s, now); err != nil {
+			return err
+		}
+	}
+	defer a.admission.Lock(ctx)()
+	var err error
+	if isWriter {
+		err = a.prepareSessions(ctx, lag != nil)
+	} else if now.FreshReads && !a.hasAddressForWriting(ctx, now.Configuration) {
+		err = a.prepareSessions(ctx, true)
+	}
+	switch {
+	case admission.IsLoginDenied(err):
+		req.Log.Warn("the agent cannot log in, so clients may read old data; see ONE WRITER in ocf_holdfast_IPaddr2(7)", "error", err)
+	case err != nil:
+		return waitForServer(err)
+	case isWriter && lag != nil:
+		req.Log.Info("the server has not caught up yet, so the statements of its clients wait", "reason", lag)
+	}
+	return add()
+}
+
+// catchUp waits for at most catch_up_timeout until the server has applied the writes that other nodes have acknowledged.
+func (a *agent) catchUp(ctx context.Context, s settings) error {
+	if s.catchUp == 0 {
+		return errors.New("catch_up_timeout is 0")
+	}
+	ctx, cancel := limitWait(ctx, s.catchUp)
+	defer cancel()
+	return a.admission.CatchUp(ctx)
+}
+
+// prepareSessions sets whether new sessions wait. It also ends those that an earlier action could not end. The caller has
+// the lock of the server.
+func (a *agent) prepareSessions(ctx context.Context, mustWait bool) error {
+	if mustWait && a.admission.HasWaits() && !a.admission.IsFormerWriter() {
+		return nil // the server may have no free connection
+	}
+	ctx, cancel := limitWait(ctx, a.serverTimeout)
+	defer cancel()
+	conn, err := a.admission.Open(ctx)
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	if a.admission.IsFormerWriter() {
+		if err := conn.EndWriterSessions(ctx); err != nil {
+			return err
+		}
+	}
+	return conn.SetWaits(mustWait)
+}
+
+// hasAddressForWriting reports whether this node is the holder.
+func (a *agent) hasAddressForWriting(ctx context.Context, c floating.Configuration) bool {
+	return slices.ContainsFunc(c.Writers(), func(r floating.Resource) bool {
+		network, err := a.kernel.Addresses(ctx, r.IP)
+		return err == nil && len(plan.StopSteps(r.IP, "", network)) > 0
+	})
+}
+
+// checkNoRival returns a [waitError] while another node may serve the address.
+func (a *agent) checkNoRival(ctx context.Context, req *ocf.Request, s settings, now *situation) error {
+	claims := now.Claims(req.Instance)
+	if len(claims) == 0 {
+		return nil
+	}
+	peers, err := a.readPeers(ctx)
+	if err != nil {
+		peers = []string{""} // any node may be in the view
+	}
+	rival, exists := now.Rival(claims, peers)
+	if !exists {
+		return nil
+	}
+	// A node without notify stays in the view if it cannot serve. And without a login, this node never gets the view.
+	if rival.IsLost && (rival.Server == "" || admission.IsLoginDenied(err)) {
+		if a.announcer.IsAnswered(ctx, s.wanted.IP, answerTimeout) {
+			a.state.RenewWait(req.Instance)
+		} else if _, silence := a.state.Wait(req.Instance); silence > silenceLimit {
+			return nil
+		}
+	}
+	return waitError{floating.WaitsForHolder + rival.Node, errors.Join(fmt.Errorf("%s may still serve it", rival.Node), err)}
+}
+
+func (a *agent) readPeers(ctx context.Context) ([]string, error) {
+	ctx, cancel := limitWait(ctx, a.serverTimeout)
+	defer cancel()
+	return a.server.Peers(ctx)
+}
+
+// storeWait stores and publishes why the address waits; "" if it does not.
+func (a *agent) storeWait(ctx context.Context, req *ocf.Request, value string) error {
+	if last, _ := a.state.Wait(req.Instance); last == value {
+		return nil
+	}
+	// Only status shows the attribute, so an error must not fail the action.
+	_ = a.cluster.Request(ctx, crm.Change{Node: req.Meta.OnNode(), Name: req.Instance + floating.WaitingSuffix, Value: value})
+	return a.state.SetWait(req.Instance, value)
+}

@@ -1,0 +1,75 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"net/netip"
+	"syscall"
+	"time"
+
+	"holdfast/agents/internal/floating"
+	"holdfast/agents/internal/localdb"
+	"holdfast/agents/ipaddr2/plan"
+	"holdfast/ocf"
+)
+
+// This file has the rule 2 of DESIGN.md: what a node does after it has removed an address that follows a server.
+
+// balancerDelay is the time in which a load balancer learns that the address is gone. Until then, it opens sessions here.
+const balancerDelay = 30 * time.Millisecond
+
+// endSessions ends the sessions that came through the address, which was removed at the given time. ended are its
+// connections. It only logs errors: a failed stop would get the node fenced, and the service ends the sessions later.
+func (a *agent) endSessions(ctx context.Context, req *ocf.Request, ended []connection, removed time.Time) {
+	var err error
+	if floating.IsForReading(req.Resource()) {
+		err = a.endReaderSessions(ctx, ended)
+	} else if err = a.endWriterSessions(ctx, removed); isRefusal(err) {
+		// The service has a session of its own, also if clients use all connections.
+		if a.server.NotifyService() == nil && !a.admission.IsFormerWriter() {
+			err = nil
+		}
+	}
+	if err != nil && !errors.Is(err, syscall.ECONNREFUSED) && !errors.Is(err, fs.ErrNotExist) { // then no server runs
+		req.Log.Warn("could not end the sessions of the floating IP yet", "error", err)
+	}
+}
+
+func isRefusal(err error) bool {
+	_, isRefusal := errors.AsType[*localdb.Error](err)
+	return isRefusal
+}
+
+func (a *agent) endWriterSessions(ctx context.Context, removed time.Time) error {
+	time.Sleep(time.Until(removed.Add(balancerDelay)))
+	defer a.admission.Lock(ctx)()
+	markErr := a.admission.MarkFormerWriter()
+	ctx, cancel := limitWait(ctx, a.serverTimeout)
+	defer cancel()
+	conn, err := a.admission.Open(ctx)
+	if err != nil {
+		return errors.Join(err, markErr)
+	}
+	defer conn.Close()
+	// Clients that connect again must wait. With fresh_reads=false, nothing needs to change.
+	if a.admission.HasFreshReads() {
+		err = conn.SetWaits(true)
+	}
+	return errors.Join(err, conn.EndWriterSessions(ctx))
+}
+
+func (a *agent) endReaderSessions(ctx context.Context, ended []connection) error {
+	if len(ended) == 0 {
+		return nil
+	}
+	ctx, cancel := limitWait(ctx, a.serverTimeout)
+	defer cancel()
+	conn, err := a.admission.Open(ctx)
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	clients := clientsOf(ended)
+	return conn.EndSessions(ctx, func(client netip.AddrPort) bool { return len(clients.Of(plan.Session{Client: client})) > 0 })
+}

@@ -1,0 +1,100 @@
+package main
+
+import (
+	"context"
+	"sync/atomic"
+	"time"
+
+	"holdfast/agents/galera/mariadb"
+	"holdfast/agents/galera/monitor"
+	"holdfast/agents/internal/floating"
+	"holdfast/agents/internal/localdb"
+	"holdfast/agents/takeover/decide"
+	"holdfast/internal/fitness"
+	"holdfast/internal/wsrep"
+)
+
+// fitnessWatch judges the server as the monitor of ocf:holdfast:galera does. It runs on a holder that Pacemaker has lost,
+// where no monitor runs, or its result reaches no other node. It changes nothing on the server.
+type fitnessWatch struct {
+	stop    context.CancelFunc
+	isUnfit atomic.Bool
+}
+
+func watchFitness(ctx context.Context, d *database, members int) *fitnessWatch {
+	w := &fitnessWatch{}
+	ctx, w.stop = context.WithCancel(ctx)
+	go func() {
+		var m *monitor.Monitor
+		for ; ctx.Err() == nil; time.Sleep(monitor.RecheckInterval) {
+			if m == nil {
+				m = w.newMonitor(ctx, d, members)
+			} else if r, _ := m.Query(ctx); ctx.Err() == nil { // after an error, the reading is Silent
+				_, _ = m.Judge(ctx, r) // Publish has no error
+			}
+		}
+	}()
+	return w
+}
+
+// newMonitor returns nil if the server does not answer.
+func (w *fitnessWatch) newMonitor(ctx context.Context, d *database, members int) *monitor.Monitor {
+	value := func(variable string) string {
+		value, _ := d.value(ctx, "SELECT @@global."+variable) // "" after an error
+		return value
+	}
+	datadir, pidFile := value("datadir"), value("pid_file")
+	owner, err := localdb.Owner(d.Socket())
+	if datadir == "" || pidFile == "" || err != nil {
+		return nil
+	}
+	return &monitor.Monitor{
+		Database:       &mariadb.Client{Socket: d.Socket(), PIDFile: pidFile, StatusFile: wsrep.DefaultStatusFile, ServerUser: owner.Username},
+		Disk:           &mariadb.Files{Datadir: datadir, RedoLogDir: datadir},
+		BlockedThreads: (&mariadb.Service{PIDFile: pidFile}).BlockedThreads,
+		Clock:          monitor.SystemClock{}, Node: watchedNode{w, members - 1},
+		Directories: []monitor.Directory{{Option: "datadir", Path: datadir}}, Nodes: members, Memory: &fitness.Memory{},
+	}
+}
+
+// watchedNode implements [monitor.Node].
+type watchedNode struct {
+	*fitnessWatch
+	peers int
+}
+
+// Peers counts all other members as good, because their attributes do not arrive.
+func (n watchedNode) Peers(context.Context) []fitness.Peer { return make([]fitness.Peer, n.peers) }
+
+func (n watchedNode) Publish(_ context.Context, v fitness.Verdict, _ fitness.Memory) error {
+	if !v.KeepsPlacement {
+		n.isUnfit.Store(v.MovesWriters)
+	}
+	return nil
+}
+
+// failingTime is how long a holder must seem unable to serve before it leaves the view. A stop takes less time.
+const failingTime = 500 * time.Millisecond
+
+// mustLeave reports whether the server must leave Galera's view. Only an address for writing is worth a vote.
+func (s *service) mustLeave(ctx context.Context, decisions map[*floatingIP]decision) bool {
+	isOnItsOwn, isFailing := false, false
+	for f, d := range decisions {
+		if !floating.IsForReading(f.ID) && d.IsOnItsOwn() && d.Server.State == decide.Primary && !d.HasLeft {
+			isOnItsOwn = true
+			isFailing = isFailing || d.MustLeave(d.link != nil && (s.fitness == nil || !s.fitness.isUnfit.Load()))
+		}
+	}
+	if isOnItsOwn && s.fitness == nil {
+		s.fitness = watchFitness(ctx, s.database, len(s.saved.Server.Members))
+	} else if !isOnItsOwn && s.fitness != nil {
+		s.fitness.stop()
+		s.fitness = nil
+	}
+	if !isFailing {
+		s.failing = time.Time{}
+	} else if s.failing.IsZero() {
+		s.failing = time.Now()
+	}
+	return isFailing && time.Since(s.failing) >= failingTime
+}

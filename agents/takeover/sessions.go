@@ -1,0 +1,115 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"log"
+	"sync/atomic"
+	"time"
+
+	"holdfast/agents/internal/admission"
+	"holdfast/agents/internal/floating"
+	"holdfast/agents/takeover/decide"
+)
+
+// catchUpTimeout limits a causal read. Galera ends it after 30 s.
+const catchUpTimeout = 35 * time.Second
+
+// sessionKeeper keeps the sessions of the server in line with the addresses of this node. The agent does that when it
+// changes an address, but a server can also start, catch up, or answer again. The keeper runs beside the event loop, which
+// must not wait for the server.
+type sessionKeeper struct {
+	database      *database
+	configuration atomic.Pointer[floating.Configuration] // nil before the first CIB
+	requests      chan chan struct{}                     // each is closed after the next check
+	problem       string                                 // the last one in the log
+}
+
+// check returns when the keeper has checked the sessions, or after timeout.
+func (k *sessionKeeper) check(timeout time.Duration) {
+	done, limit := make(chan struct{}), time.After(timeout)
+	select {
+	case k.requests <- done:
+	case <-limit:
+		return
+	}
+	select {
+	case <-done:
+	case <-limit:
+	}
+}
+
+// run checks the sessions each second, and on request, until ctx ends.
+func (k *sessionKeeper) run(ctx context.Context) {
+	var catchingUp chan error // nil unless a causal read runs
+	for ticker := time.NewTicker(tick); ; {
+		done, hasCaughtUp := make(chan struct{}), false
+		select {
+		case <-ctx.Done():
+			return
+		case done = <-k.requests:
+			for begin := time.Now(); k.configuration.Load() == nil && time.Since(begin) < tick; { // the request has started the service
+				time.Sleep(10 * time.Millisecond)
+			}
+		case err := <-catchingUp:
+			if catchingUp, hasCaughtUp = nil, err == nil; !hasCaughtUp {
+				continue
+			}
+		case <-ticker.C:
+		}
+		if k.adjust(ctx, hasCaughtUp) && catchingUp == nil {
+			catchingUp = make(chan error, 1)
+			go func(result chan<- error) {
+				ctx, cancel := context.WithTimeout(ctx, catchUpTimeout)
+				defer cancel()
+				result <- k.database.CatchUp(ctx)
+			}(catchingUp)
+		}
+		close(done)
+	}
+}
+
+// adjust sets whether new sessions wait, and ends those of a former writer. It reports whether this node is a holder whose
+// clients still wait.
+func (k *sessionKeeper) adjust(ctx context.Context, hasCaughtUp bool) (isBehind bool) {
+	c, server := k.configuration.Load(), k.database.Server
+	if !server.IsFormerWriter() && (c == nil || len(c.Resources) == 0 && !server.HasWaits()) {
+		return false
+	}
+	err := k.database.use(ctx, admission.Timeout, func(ctx context.Context, conn *admission.Conn) error {
+		defer server.Lock(ctx)()
+		var err error
+		if c != nil {
+			addresses, observeErr := observeAddresses(c.Writers())
+			if observeErr != nil {
+				return observeErr
+			}
+			mustWait := decide.MustWait(addresses, c.FreshReads && len(c.Resources) > 0, server.HasWaits() && !hasCaughtUp)
+			isBehind = mustWait && decide.IsHolder(addresses)
+			err = errors.Join(server.SetFreshReads(c.FreshReads), conn.SetWaits(mustWait))
+		}
+		if server.IsFormerWriter() {
+			err = errors.Join(err, conn.EndWriterSessions(ctx))
+		}
+		return err
+	})
+	if err == nil || errors.Is(err, errNoConnection) {
+		k.problem = ""
+	} else if err.Error() != k.problem {
+		k.problem = err.Error()
+		log.Printf("could not check the sessions of the server: %v", err)
+	}
+	return isBehind
+}
+
+func observeAddresses(resources []floating.Resource) ([]decide.Address, error) {
+	var addresses []decide.Address
+	for _, r := range resources {
+		address, _, err := observeAddress(r)
+		if err != nil {
+			return nil, err
+		}
+		addresses = append(addresses, address)
+	}
+	return addresses, nil
+}
