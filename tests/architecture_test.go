@@ -108,7 +108,7 @@ var allowedImports = map[string][]string{
 // purePackages make decisions and do no I/O, so that tests need no cluster.
 var purePackages = []string{
 	"internal/backup/catalog", "agents/galera/bootstrap", "agents/ipaddr2/plan", "crmbridge/incident", "crmbridge/sla", "crmbridge/health",
-	"internal/fitness", "agents/takeover/decide", "agents/internal/floating",
+	"internal/fitness", "agents/takeover/decide",
 	"internal/cluster/state", "internal/cluster/step", "internal/cluster/plan", "internal/cluster/change", "internal/cluster/check", "internal/cluster/status",
 }
 
