@@ -5,164 +5,158 @@ package cluster
 import (
 	"context"
 	"fmt"
-	"os"
 	"strings"
 	"testing"
+	"time"
 
 	"holdfast/tests/lab"
 )
 
-// oneWriterCases are moves of the floating IP with drain_timeout and catch_up_timeout.
+// oneWriterCases are about the three rules of agents/ipaddr2/DESIGN.md.
 func oneWriterCases() []routineCase {
 	return []routineCase{
-		{name: "drain-commits", expected: "a transaction that is open at a planned move commits before the new node admits a writer", run: testDrainCommits},
-		{name: "drain-times-out", expected: "with the shipped settings, a transaction that outlasts a planned move cannot commit", run: testDrainTimesOut},
-		{name: "catch-up", expected: "a node that lags behind takes the floating IP only when it has caught up", run: testCatchUp},
-		{name: "catch-up-after-crash", expected: "after a crash, a node that lags behind takes the floating IP only when it has caught up", run: testCatchUpAfterCrash},
+		{name: "one-writer-lagging", expected: "clients of a holder that lags wait, and later sessions do not", run: testLaggingHolder},
+		{name: "one-writer-full", expected: "a server without a free connection commits no statement after a move", run: testMoveFromFullServer},
+		{name: "one-writer-unfenced", expected: "a holder without Corosync serves alone until it cannot commit", run: testUnfencedHolder},
+		{name: "one-writer-no-successor", expected: "without an early takeover, a lost holder that returns to Galera does not serve", run: testLostHolderWithoutSuccessor},
 	}
 }
 
-// setFloatingIP sets parameters of the floating IP. Pacemaker restarts the resource, and may start it on another node.
-func (f *fixture) setFloatingIP(t *testing.T, parameters ...string) {
+// waitSyncWait waits until the new sessions of a node get this wsrep_sync_wait.
+func (f *fixture) waitSyncWait(t *testing.T, node, want string) {
 	t.Helper()
-	f.run(t, "db1", append([]string{"pcs", "resource", "update", "vip"}, parameters...)...)
-	f.run(t, "db1", "crm_resource", "--wait", "--timeout", "120")
-}
-
-// floatingIPClient returns the command of a client of the floating IP, which reads statements from its input.
-func floatingIPClient() []string {
-	return []string{
-		"timeout", "120", "mariadb", "--host=" + lab.FloatingIP, "--user=chaos", "--password=" + chaosPassword, "--skip-ssl",
-		"--skip-reconnect", "--connect-timeout=5", "--skip-column-names", "--batch", "chaos",
-	}
-}
-
-// queryNewNode runs statements through the floating IP as soon as a connection reaches another server than that of
-// oldNode, and returns their output. The client runs on the node from.
-func (f *fixture) queryNewNode(t *testing.T, from, oldNode, statements string) (out string) {
-	t.Helper()
-	// On the old node, the subquery has two rows. The client ends at this error.
-	guard := "SET @guard = (SELECT 1 UNION ALL SELECT 2 FROM DUAL WHERE @@wsrep_node_name = '" + oldNode + "');\n"
-	waitUntil(t, f.timeout, "an answer of the new node", func(ctx context.Context) (string, bool) {
-		var err error
-		out, err = f.ExecInput(ctx, from, strings.NewReader(guard+statements), floatingIPClient()...)
-		return fmt.Sprint(err), err == nil
+	waitUntil(t, f.timeout, "wsrep_sync_wait="+want+" on "+node, func(context.Context) (string, bool) {
+		got := f.runSQL(t, node, "SELECT @@global.wsrep_sync_wait")
+		return got, got == want
 	})
-	return strings.TrimSpace(out)
 }
 
-// requestMove tells Pacemaker to move the floating IP to a node, and does not wait. The repair of the cluster
-// deletes the constraint.
-func (f *fixture) requestMove(t *testing.T, node string) {
-	t.Helper()
-	f.run(t, node, "crm_resource", "--move", "--resource", "vip", "--node", node)
-}
-
-// booking returns a transaction, without its COMMIT, that books the only seat if it is free. Only the lock on a row of
-// another table excludes other clients, so Galera detects no conflict.
-func booking(client string) string {
-	return "BEGIN; SELECT id INTO @id FROM concerts WHERE id = 4 FOR UPDATE; SELECT COUNT(*) INTO @taken FROM seats;\n" +
-		"INSERT INTO seats SELECT '" + client + "' FROM DUAL WHERE @taken = 0;\n"
-}
-
-// beginBooking begins the booking of the client "old", which runs on the node from. holder has the floating IP.
-// commit ends the booking, and returns the error of the client.
-func (f *fixture) beginBooking(t *testing.T, from, holder string) (commit func() error) {
-	t.Helper()
-	f.runSQL(t, holder, `CREATE OR REPLACE TABLE chaos.concerts (id INT PRIMARY KEY); INSERT INTO chaos.concerts VALUES (4);
-		CREATE OR REPLACE TABLE chaos.seats (client CHAR(3) PRIMARY KEY)`)
-	input, statements, err := os.Pipe()
-	if err != nil {
-		t.Fatal(err)
+func testLaggingHolder(t *testing.T, f *fixture) {
+	for _, hasFreshReads := range []string{"true", "false"} {
+		f.setServerParameter(t, "fresh_reads="+hasFreshReads)
+		holder, others := f.holder(t)
+		target := others[0]
+		f.waitSyncWait(t, target, map[string]string{"true": "7", "false": "0"}[hasFreshReads])
+		f.runSQL(t, holder, createCounter)
+		f.runSQL(t, target, "SET SESSION wsrep_sync_wait=1; "+readCounter)
+		release := f.holdLock(t, target, "FLUSH TABLES WITH READ LOCK")
+		f.runSQL(t, holder, "UPDATE chaos.counter SET n = 5")
+		f.requestMove(t, target)
+		f.waitAddress(t, target, vip, "started")
+		timer := time.AfterFunc(3*time.Second, func() {
+			_, _ = f.Exec(t.Context(), target, "sh", "-c", "systemctl stop 'session-*'") // release checks it
+		})
+		if got, err := f.queryAt(t.Context(), others[1], lab.FloatingIP+":3306", readCounter); got != "5" {
+			t.Errorf("with fresh_reads=%s, a client reads %q (%v), want 5", hasFreshReads, got, err)
+		}
+		timer.Stop()
+		release()
+		f.waitSyncWait(t, target, "0")
+		f.run(t, target, "crm_resource", "--clear", "--resource=vip")
+		f.waitCalm(t, vip)
 	}
-	t.Cleanup(func() { statements.Close() })
-	ended := make(chan error, 1)
-	go func() {
-		defer input.Close()
-		_, err := f.ExecInput(t.Context(), from, input, floatingIPClient()...)
-		ended <- err
-	}()
-	fmt.Fprint(statements, booking("old"))
-	waitUntil(t, f.timeout, "the open transaction on "+holder, func(context.Context) (string, bool) {
-		seats := f.runSQL(t, holder, "SET TRANSACTION ISOLATION LEVEL READ UNCOMMITTED; SELECT client FROM chaos.seats")
-		return seats, seats == "old"
+	f.checkNoFailedActions(t)
+}
+
+// testMoveFromFullServer fills the server with statements that wait for a row lock. They outlast their connections.
+func testMoveFromFullServer(t *testing.T, f *fixture) {
+	holder, others := f.holder(t)
+	f.runSQL(t, holder, createCounter+"; CREATE OR REPLACE TABLE chaos.gate (id INT PRIMARY KEY); INSERT INTO chaos.gate VALUES (1)")
+	release := f.holdLock(t, holder, "BEGIN; SELECT id FROM chaos.gate FOR UPDATE")
+	// The account has all privileges, so it also takes the connection that the server reserves for an administrator.
+	f.runSQL(t, holder, "CREATE OR REPLACE USER greedy; GRANT ALL ON *.* TO greedy; SET GLOBAL max_connections=20")
+	const slow = "SET SESSION innodb_lock_wait_timeout=600; REPLACE INTO chaos.counter SELECT 1, 1 FROM chaos.gate"
+	f.changeNode(t, others[1], `systemd-run --collect --unit=greedy sh -c 'for i in $(seq 25); do
+		(while mariadb --skip-ssl --host=`+lab.FloatingIP+` --user=greedy --skip-reconnect -e "`+slow+`" 2>&1 | grep -q 1040; do sleep 1; done) & done; wait'`, "systemctl stop greedy")
+	waitUntil(t, f.timeout, holder+" to refuse root", func(ctx context.Context) (string, bool) {
+		_, err := f.Exec(ctx, holder, "mariadb", "-e", "DO 1")
+		return fmt.Sprint(err), strings.Contains(fmt.Sprint(err), "1040")
 	})
-	return func() error {
-		fmt.Fprintln(statements, "COMMIT;")
-		statements.Close()
-		return <-ended
+	f.run(t, others[1], "systemctl", "kill", "--signal=STOP", "greedy")
+	f.requestMove(t, others[0])
+	f.queryNewNode(t, others[1], holder, "UPDATE counter SET n = 2;\n")
+	f.run(t, others[1], "systemctl", "kill", "--signal=KILL", "greedy")
+	release()
+	f.runSQL(t, holder, "SET GLOBAL max_connections=DEFAULT; DROP USER greedy")
+	if got := f.runSQL(t, others[0], "SET SESSION wsrep_sync_wait=1; "+readCounter); got != "2" {
+		t.Errorf("the counter is %s: a statement of the old node overwrote the acknowledged value 2", got)
 	}
+	f.checkNoFailedActions(t)
 }
 
-// checkSeat fails the test unless exactly this client has a seat on each node.
-func (f *fixture) checkSeat(t *testing.T, want string) {
+// loseHolder stops the Corosync of the holder while no node can be fenced, and waits until Pacemaker has started the floating
+// IP on the node next, which must not have the address.
+func (f *fixture) loseHolder(t *testing.T) (holder, next string) {
+	t.Helper()
+	holder, others := f.holder(t)
+	for _, node := range lab.NodeNames() {
+		f.changeNode(t, node, "nft 'table inet nofence { chain out { type filter hook output priority 0; tcp dport 8443 drop; }; }'", "nft delete table inet nofence")
+	}
+	f.changeNode(t, holder, "systemctl kill --signal=STOP corosync", "systemctl kill --signal=CONT corosync")
+	waitUntil(t, f.timeout, "a node that waits for "+holder, func(ctx context.Context) (string, bool) {
+		out, _ := f.Exec(ctx, others[0], "attrd_updater", "--query", "--all", "--name=vip-waiting") // fails without the attribute
+		for _, next = range others {
+			if strings.Contains(out, `host="`+next+`" value="holder:`+holder+`"`) {
+				return out, true
+			}
+		}
+		return out, false
+	})
+	time.Sleep(7 * time.Second) // longer than the limit for a holder without notify
+	f.checkOnlyHolder(t, holder)
+	f.waitService(t, next, "while Corosync has lost the holder")
+	return holder, next
+}
+
+// checkOnlyHolder fails the test unless exactly this node has the floating IP.
+func (f *fixture) checkOnlyHolder(t *testing.T, holder string) {
 	t.Helper()
 	for _, node := range lab.NodeNames() {
-		if got := f.runSQL(t, node, "SET SESSION wsrep_sync_wait=1; SELECT client FROM chaos.seats"); got != want {
-			t.Errorf("on %s, the seat is booked by %q, want %q", node, got, want)
+		if state, err := f.addressState(t.Context(), node, vip); err != nil || (state != "") != (node == holder) {
+			t.Fatalf("the address on %s is %q (%v); only %s may have it", node, state, err, holder)
 		}
 	}
-	f.checkNoFailedActions(t)
 }
 
-// testDrainCommits commits a booking while the old node waits for it. The limits are long, because the machine
-// may be busy.
-func testDrainCommits(t *testing.T, f *fixture) {
-	f.setFloatingIP(t, "hand_over=0", "drain_timeout=9000", "catch_up_timeout=9000")
-	holder, others := f.holder(t)
-	commit := f.beginBooking(t, others[1], holder)
-	f.requestMove(t, others[0])
-	waitUntil(t, f.timeout, holder+" to refuse new connections", func(ctx context.Context) (string, bool) {
-		_, err := f.Exec(ctx, holder, "nft", "list", "table", "inet", "drain-"+lab.FloatingIP)
-		return fmt.Sprint(err), err == nil
-	})
-	if err := commit(); err != nil {
-		t.Errorf("the open transaction has failed: %v", err)
-	}
-	f.queryNewNode(t, others[1], holder, booking("new")+"COMMIT;\n")
-	f.checkSeat(t, "old")
-}
-
-// testDrainTimesOut books the seat on the new node, and only then commits the booking on the old node.
-func testDrainTimesOut(t *testing.T, f *fixture) {
-	holder, others := f.holder(t)
-	commit := f.beginBooking(t, others[1], holder)
-	f.requestMove(t, others[0])
-	f.queryNewNode(t, others[1], holder, booking("new")+"COMMIT;\n")
-	if commit() == nil {
-		t.Error("the old node has acknowledged a transaction after the move")
-	}
-	f.checkSeat(t, "new")
-}
-
-// checkCatchUp deletes rows on the node with the floating IP, and calls move while the other nodes still have them.
-// The first client of the new node must not see the rows.
-func (f *fixture) checkCatchUp(t *testing.T, move func(holder, target string)) {
+// fenceLostHolder repairs the fencing, and waits until the cluster is calm.
+func (f *fixture) fenceLostHolder(t *testing.T, holder, next string) {
 	t.Helper()
-	// Start waits for at most half of its timeout.
-	f.setFloatingIP(t, "hand_over=0", "catch_up_timeout=28000", "op", "start", "timeout=60s")
-	holder, others := f.holder(t)
-	f.runSQL(t, holder, "USE chaos; CREATE OR REPLACE TABLE late (n INT); INSERT INTO late SELECT seq FROM seq_1_to_5000")
-	const count = "SELECT COUNT(*) FROM chaos.late"
-	f.runSQL(t, others[0], "SET SESSION wsrep_sync_wait=1; "+count)
-	// Without a primary key, the other nodes scan the table for each row. This takes them some seconds.
-	f.runSQL(t, holder, "DELETE FROM chaos.late ORDER BY n DESC")
-	if f.runSQL(t, others[0], "SET SESSION wsrep_sync_wait=0; "+count) == "0" {
-		t.Fatalf("%s does not lag behind; insert more rows", others[0])
+	startID, err := f.serverStartID(t.Context(), holder)
+	must(t, err)
+	for _, node := range lab.NodeNames() {
+		if node != holder {
+			f.undoChanges(t, node)
+		}
 	}
-	move(holder, others[0])
-	if rows := f.queryNewNode(t, others[1], holder, "SET SESSION wsrep_sync_wait=0; "+count+";\n"); rows != "0" {
-		t.Errorf("a client of the floating IP sees %s rows whose deletion was acknowledged", rows)
+	f.waitRebooted(t, holder, startID)
+	f.run(t, next, "crm_resource", "--cleanup")
+	if got := f.waitCalm(t, vip); got != next {
+		t.Errorf("the address is on %s, want %s", got, next)
 	}
-	f.runSQL(t, others[0], "DROP TABLE chaos.late")
 }
 
-func testCatchUp(t *testing.T, f *fixture) {
-	f.checkCatchUp(t, func(_, target string) { f.requestMove(t, target) })
-	f.checkNoFailedActions(t)
+func testUnfencedHolder(t *testing.T, f *fixture) {
+	f.waitSuccessor(t, vip)
+	holder, next := f.loseHolder(t)
+	if out, _ := f.Exec(t.Context(), next, "sh", "-c", "holdfast-cluster status; true"); !strings.Contains(out, "pcs stonith confirm "+holder) {
+		t.Errorf("status does not name the remedy:\n%s", out)
+	}
+	f.startSession(t, holder, "FLUSH TABLES WITH READ LOCK; DO SLEEP(601)")
+	f.waitAddress(t, next, vip, "started")
+	f.checkOnlyHolder(t, next)
+	f.waitService(t, next, "after the lost holder was locked")
+	f.fenceLostHolder(t, holder, next)
 }
 
-func testCatchUpAfterCrash(t *testing.T, f *fixture) {
-	f.checkCatchUp(t, func(holder, _ string) { f.killServer(t, holder) })
-	f.waitHealthy(t, "db1")
+func testLostHolderWithoutSuccessor(t *testing.T, f *fixture) {
+	f.setFloatingIP(t, "early_takeover=false")
+	f.waitCalm(t, vip)
+	holder, next := f.loseHolder(t)
+	f.isolateServer(t, holder, true)
+	f.waitAddress(t, next, vip, "started")
+	f.isolateServer(t, holder, false)
+	time.Sleep(5 * time.Second) // the server rejoins
+	f.checkOnlyHolder(t, next)
+	f.waitService(t, next, "after the lost holder has returned to Galera")
+	f.fenceLostHolder(t, holder, next)
 }

@@ -46,6 +46,7 @@ func routineCases() []routineCase {
 		readerCases(),
 		waitingCases(),
 		takeoverCases(),
+		plannedMoveCases(),
 		oneWriterCases(),
 		haproxyCases(),
 		certificateCases(),
