@@ -67,10 +67,11 @@ func checkPrimaries(o Observed) []result.Violation {
 // firstConflict returns a violation if two nodes were in different primary components at the same
 // time, otherwise false.
 func firstConflict(o Observed, a, b string) (result.Violation, bool) {
-	for _, s := range o.Views.Stays(a) {
-		for _, t := range o.Views.Stays(b) {
+	staysA, staysB := o.Views.Stays(a), o.Views.Stays(b)
+	for i, s := range staysA {
+		for j, t := range staysB {
 			from, to := max(s.From, t.From), min(s.To, t.To)
-			why := describeConflict(s.NodeView, t.NodeView)
+			why := describeConflict(s.NodeView, t.NodeView, hasOldNumber(staysA, i) || hasOldNumber(staysB, j))
 			// A single sample may be from the middle of a view change.
 			if why == "" || to <= from {
 				continue
@@ -82,10 +83,20 @@ func firstConflict(o Observed, a, b string) (result.Violation, bool) {
 	return result.Violation{}, false
 }
 
+// hasOldNumber reports whether a node has reported the number of its ith stay with other members before. A server shows
+// the members of a new view before its number.
+func hasOldNumber(stays []timeline.NodeStay, i int) bool {
+	s := stays[i]
+	return slices.ContainsFunc(stays[:i], func(t timeline.NodeStay) bool {
+		return t.Primary && t.ConfID == s.ConfID && !slices.Equal(t.Members, s.Members) && isComplete(t.NodeView)
+	})
+}
+
 // describeConflict returns why two views belong to different primary components, or "". A node that
 // was just excluded still reports the old view. This is no conflict: the views have common members,
-// and the node cannot commit, because Galera needs all members of the view for that.
-func describeConflict(s, t timeline.NodeView) string {
+// and the node cannot commit, because Galera needs all members of the view for that. With ignoreNumbers, it does
+// not compare the numbers of the views.
+func describeConflict(s, t timeline.NodeView, ignoreNumbers bool) string {
 	switch {
 	case !s.Primary || !t.Primary:
 		return ""
@@ -93,7 +104,7 @@ func describeConflict(s, t timeline.NodeView) string {
 		return fmt.Sprintf("their clusters have different UUIDs, %s and %s", s.Cluster, t.Cluster)
 	case isComplete(s) && isComplete(t) && disjoint(s.Members, t.Members):
 		return fmt.Sprintf("the components had no common member: [%s] and [%s]", strings.Join(s.Members, " "), strings.Join(t.Members, " "))
-	case s.ConfID == t.ConfID && !slices.Equal(s.Members, t.Members) && isComplete(s) && isComplete(t):
+	case !ignoreNumbers && s.ConfID == t.ConfID && !slices.Equal(s.Members, t.Members) && isComplete(s) && isComplete(t):
 		return fmt.Sprintf("the nodes reported different members for view %d: [%s] and [%s]", s.ConfID, strings.Join(s.Members, " "), strings.Join(t.Members, " "))
 	}
 	return ""

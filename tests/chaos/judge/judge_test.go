@@ -98,6 +98,12 @@ func TestCheckCluster(t *testing.T) {
 			s.addPrimary("db2", 420*ms, 420*ms, 8, "db2", "db3")
 			s.addPrimary("db2", 440*ms, 1000*ms, 8, "db1", "db2")
 		}, nil},
+		{"the members of a new view with the old number", func(s *scenario) {
+			s.addPrimary("db2", 0, 1000*ms, 8, "db1", "db2", "db3")
+			s.addPrimary("db3", 0, 400*ms, 8, "db1", "db2", "db3")
+			s.addPrimary("db3", 420*ms, 600*ms, 8, "db2", "db3")
+			s.addPrimary("db3", 620*ms, 1000*ms, 9, "db2", "db3")
+		}, nil},
 		{"two clusters", func(s *scenario) {
 			s.addPrimary("db1", 0, 1000*ms, 8, "db1")
 			s.addView("db2", 0, 1000*ms, timeline.NodeView{State: "Synced", Primary: true, Cluster: "d", ConfID: 1, Size: 1, Members: []string{"db2"}})
