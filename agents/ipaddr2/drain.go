@@ -11,6 +11,8 @@ import (
 
 const (
 	drainPoll = 10 * time.Millisecond
+	// unusedTimeout limits endUnusedSessions.
+	unusedTimeout = 5 * time.Second
 	// refusalReserve is how long the node refuses connections after drain_timeout if the stop is killed.
 	refusalReserve = 2 * time.Second
 )
@@ -38,6 +40,9 @@ func (a *agent) drain(ctx context.Context, req *ocf.Request, s settings) (ended 
 	if err != nil {
 		req.Log.Info("not waiting for open transactions", "reason", err)
 		return nil
+	}
+	if err := a.endUnusedSessions(ctx, s.wanted.IP); err != nil {
+		req.Log.Warn("could not end the unused sessions before the move", "error", err)
 	}
 	ctx, cancel := limitWait(ctx, s.drain)
 	defer cancel()
@@ -73,6 +78,32 @@ func (a *agent) drain(ctx context.Context, req *ocf.Request, s settings) (ended 
 	}
 	req.Log.Info("transactions that are still open are rolled back", "address", ip, "count", countOpen(mustWait))
 	return ended
+}
+
+// endUnusedSessions ends the unused sessions of large connection pools while the node still serves all other clients. The
+// server needs up to a millisecond for each. A server with few connections is not even asked.
+func (a *agent) endUnusedSessions(ctx context.Context, ip netip.Addr) error {
+	open, err := a.kernel.Connections(ip)
+	if err != nil || len(open) < plan.FewSessions {
+		return err
+	}
+	ctx, cancel := limitWait(ctx, unusedTimeout)
+	defer cancel()
+	conn, err := a.admission.Open(ctx)
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	for clients := clientsOf(open); ; {
+		sessions, err := a.readSessions(ctx)
+		unused := plan.NextUnused(sessions, clients)
+		if err != nil || len(unused) == 0 {
+			return err
+		}
+		if err := conn.EndSessions(ctx, unused.Has); err != nil {
+			return err
+		}
+	}
 }
 
 // readDrain returns the result of [plan.Drain.Next] for the present clients of ip.

@@ -36,7 +36,7 @@ func (a *agent) readSessions(ctx context.Context) ([]plan.Session, error) {
 
 // parseSessions returns the sessions of TCP clients in the results of SHOW PROCESSLIST and SHOW ENGINE INNODB STATUS.
 func parseSessions(processes [][]string, status string) []plan.Session {
-	const id, host, command, state = 0, 2, 4, 6 // columns
+	const id, host, command, seconds, state = 0, 2, 4, 5, 6 // columns
 	transactions := parseTransactions(status)
 	// InnoDB omits transactions from a status of more than 1 MiB. Then each session may have one.
 	isTruncated := strings.Contains(status, "... truncated...\n")
@@ -50,9 +50,10 @@ func parseSessions(processes [][]string, status string) []plan.Session {
 			continue
 		}
 		s := plan.Session{
-			Client:  client,
-			Running: row[command] != "Sleep" && row[command] != "Binlog Dump",
-			Killed:  row[command] == "Killed" && !strings.EqualFold(row[state], "commit"),
+			Client:   client,
+			Running:  row[command] != "Sleep" && row[command] != "Binlog Dump",
+			IsUnused: row[command] == "Sleep" && row[seconds] != "0",
+			Killed:   row[command] == "Killed" && !strings.EqualFold(row[state], "commit"),
 		}
 		s.ID, _ = strconv.ParseUint(row[id], 10, 64)
 		s.Transaction, s.InTransaction = transactions[s.ID]

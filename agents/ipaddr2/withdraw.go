@@ -4,13 +4,11 @@ import (
 	"context"
 	"errors"
 	"io/fs"
-	"net/netip"
 	"syscall"
 	"time"
 
 	"holdfast/agents/internal/floating"
 	"holdfast/agents/internal/localdb"
-	"holdfast/agents/ipaddr2/plan"
 	"holdfast/ocf"
 )
 
@@ -70,6 +68,5 @@ func (a *agent) endReaderSessions(ctx context.Context, ended []connection) error
 		return err
 	}
 	defer conn.Close()
-	clients := clientsOf(ended)
-	return conn.EndSessions(ctx, func(client netip.AddrPort) bool { return len(clients.Of(plan.Session{Client: client})) > 0 })
+	return conn.EndSessions(ctx, clientsOf(ended).Has)
 }

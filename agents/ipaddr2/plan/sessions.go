@@ -8,6 +8,7 @@ type Session struct {
 	// Client is the other end of the connection. It has only the port if the server shows a host name.
 	Client        netip.AddrPort
 	Running       bool   // the server runs a statement
+	IsUnused      bool   // the client has sent nothing for a second or longer
 	Killed        bool   // the session can only roll back
 	InTransaction bool   // also while a statement runs with autocommit
 	Transaction   uint64 // InnoDB's ID; 0 until the transaction writes or locks a row for writing
@@ -31,6 +32,9 @@ func (c Clients) Of(s Session) []netip.AddrPort {
 	return found
 }
 
+// Has reports whether the client of a session may be one of these.
+func (c Clients) Has(client netip.AddrPort) bool { return len(c.Of(Session{Client: client})) > 0 }
+
 // Drain has the first transaction ID of each session during a drain, by the ID of the session.
 type Drain map[uint64]uint64
 
@@ -51,4 +55,26 @@ func (d Drain) Next(sessions []Session, clients Clients) (mustWait map[netip.Add
 		}
 	}
 	return mustWait
+}
+
+const (
+	// FewSessions can end in some milliseconds.
+	FewSessions = 100
+	// unusedBatch is the number of sessions that end before the list is read again. A client can use its session meanwhile.
+	unusedBatch = 200
+)
+
+// NextUnused returns the clients of some sessions that can end before a drain; none if only few are left.
+func NextUnused(sessions []Session, clients Clients) Clients {
+	unused, count := Clients{}, 0
+	for _, s := range sessions {
+		if s.IsUnused && !s.InTransaction && count < unusedBatch && clients.Has(s.Client) {
+			unused.Add(s.Client)
+			count++
+		}
+	}
+	if count < FewSessions {
+		return nil
+	}
+	return unused
 }

@@ -51,3 +51,30 @@ func TestDrainFindsClients(t *testing.T) {
 		t.Errorf("got %v, want %v", got, want)
 	}
 }
+
+func TestNextUnused(t *testing.T) {
+	sessions := func(count int, s Session) (all []Session) {
+		for port := range count {
+			s.Client = netip.AddrPortFrom(netip.MustParseAddr("192.0.2.7"), uint16(port))
+			all = append(all, s)
+		}
+		return all
+	}
+	clients := Clients{}
+	for _, s := range sessions(2000, Session{})[50:] { // the others use another address
+		clients.Add(s.Client)
+	}
+	for name, test := range map[string]struct {
+		sessions []Session
+		want     int
+	}{
+		"many":           {sessions(2000, Session{IsUnused: true}), unusedBatch},
+		"few":            {sessions(120, Session{IsUnused: true}), 0},
+		"in use":         {sessions(2000, Session{}), 0},
+		"in transaction": {sessions(2000, Session{IsUnused: true, InTransaction: true}), 0},
+	} {
+		if got := NextUnused(test.sessions, clients); len(got) != test.want {
+			t.Errorf("%s: %d sessions, want %d", name, len(got), test.want)
+		}
+	}
+}
