@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"holdfast/agents/internal/admission"
@@ -39,6 +40,7 @@ func waitForServer(err error) error { return waitError{floating.WaitsForServer, 
 type situation struct {
 	floating.Configuration
 	floating.Nodes
+	resource floating.Resource
 }
 
 // readSituation returns nil for a resource that follows no server.
@@ -50,21 +52,27 @@ func (a *agent) readSituation(ctx context.Context, req *ocf.Request, s settings)
 	defer cancel()
 	root, err := a.cluster.CIB(ctx)
 	if err != nil {
-		// Outside of a cluster or without a server, the address needs no rules, and must not depend on the CIB.
-		if req.Meta.OnNode() == "" || !a.server.Exists() {
+		// The address of another service must not depend on the CIB.
+		if req.Meta.OnNode() == "" || !a.state.Follows(req.Resource()) {
 			return nil, nil
 		}
 		return nil, waitForServer(fmt.Errorf("read the CIB: %w", err))
 	}
 	configuration := floating.Read(root)
-	if !configuration.Has(req.Resource()) {
+	resource, follows := configuration.Find(req.Resource())
+	if !follows {
 		return nil, nil
 	}
 	document, err := cib.New(root)
 	if err != nil {
 		return nil, waitForServer(fmt.Errorf("read the CIB: %w", err))
 	}
-	return &situation{configuration, floating.Nodes{State: document.State(), Own: req.Meta.OnNode(), Remembered: a.state.Servers()}}, nil
+	wait, _ := a.state.Wait(req.Instance)
+	nodes := floating.Nodes{State: document.State(), Own: req.Meta.OnNode(), Remembered: a.state.Servers()}
+	if awaited, isHolder := strings.CutPrefix(wait, floating.WaitsForHolder); isHolder {
+		nodes.Awaited = awaited
+	}
+	return &situation{configuration, nodes, resource}, nil
 }
 
 // followsServer reports whether the rules apply to a resource that this node may have.
@@ -102,13 +110,16 @@ func (a *agent) admit(ctx context.Context, req *ocf.Request, s settings, now *si
 	defer a.admission.Lock(ctx)()
 	var err error
 	if isWriter {
+		if lag != nil {
+			_ = a.admission.BeginTenure() // if /run is full, the service does not end the waits at all
+		}
 		err = a.prepareSessions(ctx, lag != nil)
 	} else if now.FreshReads && !a.hasAddressForWriting(ctx, now.Configuration) {
 		err = a.prepareSessions(ctx, true)
 	}
 	switch {
-	case admission.IsLoginDenied(err):
-		req.Log.Warn("the agent cannot log in, so clients may read old data; see ONE WRITER in ocf_holdfast_IPaddr2(7)", "error", err)
+	case admission.IsDenied(err):
+		req.Log.Warn("the server denies the account of the agent, so clients may read old data; see ONE WRITER in ocf_holdfast_IPaddr2(7)", "error", err)
 	case err != nil:
 		return waitForServer(err)
 	case isWriter && lag != nil:
@@ -140,8 +151,8 @@ func (a *agent) prepareSessions(ctx context.Context, mustWait bool) error {
 		return err
 	}
 	defer conn.Close()
-	if a.admission.IsFormerWriter() {
-		if err := conn.EndWriterSessions(ctx); err != nil {
+	if a.admission.IsFormerWriter() { // its clients connect again before the address is here
+		if err := errors.Join(conn.SetWaits(true), conn.EndWriterSessions(ctx)); err != nil {
 			return err
 		}
 	}
@@ -170,8 +181,9 @@ func (a *agent) checkNoRival(ctx context.Context, req *ocf.Request, s settings, 
 	if !exists {
 		return nil
 	}
-	// A node without notify stays in the view if it cannot serve. And without a login, this node never gets the view.
-	if rival.IsLost && (rival.Server == "" || admission.IsLoginDenied(err)) {
+	// A node without notify, or whose service cannot change this resource, stays in the view if it cannot serve. And
+	// without a login, this node never gets the view.
+	if rival.IsLost && (rival.Server == "" || now.resource.Problem != nil || admission.IsDenied(err)) {
 		if a.announcer.IsAnswered(ctx, s.wanted.IP, answerTimeout) {
 			a.state.RenewWait(req.Instance)
 		} else if _, silence := a.state.Wait(req.Instance); silence > silenceLimit {

@@ -44,16 +44,19 @@ func TestNewSessionsWait(t *testing.T) {
 	c.wantSyncWait(t, "after a causal read", "8")
 }
 
-// An address that is not colocated with the servers belongs to another service.
+// The node stays the holder if the address of another service stops, or one of two addresses for writing.
 func TestOtherAddressLeavesServerAlone(t *testing.T) {
 	t.Parallel()
 	c := newDrainCluster(t, floatingIP)
-	client, other := c.open(t, c.address), []string{"instance=web", "ip=192.168.144.3"}
-	c.nodes[0].run(t, ocf.Success, "start", other...)
-	c.nodes[0].run(t, ocf.Success, "stop", other...)
-	c.wantSyncWait(t, "after the stop", "0")
-	if err := client.exec("DO 1"); err != nil {
-		t.Error(err)
+	client := c.open(t, c.address)
+	for _, resource := range []string{"web", "second"} {
+		other := []string{"instance=" + resource, "ip=192.168.144.3", "catch_up_timeout=60000"}
+		c.nodes[0].run(t, ocf.Success, "start", other...)
+		c.nodes[0].run(t, ocf.Success, "stop", other...)
+		c.wantSyncWait(t, "after the stop of "+resource, "0")
+		if err := client.exec("DO 1"); err != nil {
+			t.Errorf("after the stop of %s: %v", resource, err)
+		}
 	}
 }
 

@@ -59,8 +59,6 @@ func (n *testNode) admission() admission.Server {
 	return admission.Server{Directory: "/run/holdfast/" + n.name}
 }
 
-func (n *testNode) Exists() bool { return true }
-
 func (n *testNode) NotifyService() error { return errors.New("the test has no service") }
 
 func (n *testNode) Peers(context.Context) ([]string, error) { return n.c.peers, nil }
@@ -74,7 +72,8 @@ func (n *testNode) Request(_ context.Context, ch crm.Change) error {
 func (n *testNode) CIB(context.Context) (*etree.Element, error) {
 	constraints, status := "", ""
 	if n.c.isColocated {
-		constraints = `<rsc_colocation id="a" rsc="vip" with-rsc="galera" score="INFINITY"/><rsc_colocation id="b" rsc="reader-1" with-rsc="galera" score="INFINITY"/>`
+		constraints = `<rsc_colocation id="a" rsc="vip" with-rsc="galera" score="INFINITY"/><rsc_colocation id="c" rsc="second" with-rsc="vip" score="INFINITY"/>
+			<rsc_colocation id="b" rsc="reader-1" with-rsc="galera" score="INFINITY"/>`
 	}
 	if n.c.lostHolder != "" {
 		status = fmt.Sprintf(`<node_state id="1" uname=%q in_ccm="false" crmd="offline"><lrm id="1"><lrm_resources><lrm_resource id="vip">
@@ -83,7 +82,7 @@ func (n *testNode) CIB(context.Context) (*etree.Element, error) {
 	d := etree.NewDocument()
 	err := d.ReadFromString(`<cib admin_epoch="0" epoch="1" num_updates="0"><configuration><resources><primitive id="galera" provider="holdfast" type="galera"/>
 		<primitive id="vip" provider="holdfast" type="IPaddr2"><instance_attributes id="v"><nvpair id="ip" name="ip" value="` + floatingIP + `"/></instance_attributes></primitive>
-		<primitive id="reader-1" provider="holdfast" type="IPaddr2"/></resources><constraints>` + constraints + `</constraints></configuration><status>` + status + `</status></cib>`)
+		<primitive id="second" provider="holdfast" type="IPaddr2"/><primitive id="reader-1" provider="holdfast" type="IPaddr2"/></resources><constraints>` + constraints + `</constraints></configuration><status>` + status + `</status></cib>`)
 	return d.Root(), err
 }
 

@@ -128,6 +128,12 @@ type runState interface {
 	RenewWait(instance string)
 	// Wait returns what SetWait has stored, and the time since then or since RenewWait.
 	Wait(instance string) (reason string, silence time.Duration)
+	// IsWithheld reports whether Pacemaker runs the instance here, but the node has released the address or waits for it.
+	IsWithheld(instance string) bool
+	// Follows reports whether holdfast-takeover.service has last seen that a resource follows a server.
+	Follows(resource string) bool
+	// HasWriter reports whether this node serves an address for writing that Pacemaker has started.
+	HasWriter() bool
 	// Servers returns the names of the servers by node, as holdfast-takeover.service remembers them.
 	Servers() map[string]string
 	// ScheduleSecondBurst stores when the second burst of announcements is due.

@@ -96,7 +96,7 @@ func (a *agent) release(ctx context.Context, req *ocf.Request, s settings) error
 	if len(steps) == 0 && !a.state.IsStarted(req.Instance) {
 		return nil // Pacemaker has stopped it
 	}
-	if len(steps) == 0 && a.isWithheld(req) { // it has no clients
+	if len(steps) == 0 && a.state.IsWithheld(req.Instance) { // it has no clients
 		return errors.Join(a.state.MarkReleased(req.Instance), a.storeWait(ctx, req, ""))
 	}
 	// The address must also go without the file, because another node takes it.
@@ -107,17 +107,11 @@ func (a *agent) release(ctx context.Context, req *ocf.Request, s settings) error
 func (a *agent) restore(ctx context.Context, req *ocf.Request, s settings) error {
 	unlock := a.state.Lock(ctx, req.Instance)
 	defer unlock()
-	if !a.isWithheld(req) {
+	if !a.state.IsWithheld(req.Instance) {
 		return nil
 	}
+	s.options.noDAD = true // the rules have checked for another holder, and the action has only two seconds
 	return a.addAddress(ctx, req, s)
-}
-
-// isWithheld reports whether Pacemaker runs the resource on this node, but the node has released the address or waits for it.
-func (a *agent) isWithheld(req *ocf.Request) bool {
-	_, isReleased := a.state.ReleaseAge(req.Instance)
-	reason, _ := a.state.Wait(req.Instance)
-	return isReleased || reason != ""
 }
 
 // dropAddress removes the address at once with the steps of plan.StopSteps, and ends its connections and their sessions.

@@ -9,6 +9,7 @@ import (
 	"net/netip"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -127,6 +128,26 @@ func (d runDirectory) Wait(instance string) (reason string, silence time.Duratio
 	}
 	reason, _ = d.read(lease.WaitFile(d.path, instance))
 	return cmp.Or(reason, floating.WaitsForServer), time.Since(info.ModTime()) // /run can be full
+}
+
+// Follows implements [runState].
+func (d runDirectory) Follows(resource string) bool {
+	_, err := os.Stat(lease.FollowsFile(d.path, resource))
+	return err == nil
+}
+
+// HasWriter implements [runState].
+func (d runDirectory) HasWriter() bool {
+	return slices.ContainsFunc(lease.Resources(d.path, lease.StartFile), func(instance string) bool {
+		return !floating.IsForReading(instance) && !d.IsWithheld(instance)
+	})
+}
+
+// IsWithheld implements [runState].
+func (d runDirectory) IsWithheld(instance string) bool {
+	_, isReleased := d.ReleaseAge(instance)
+	reason, _ := d.Wait(instance)
+	return isReleased || reason != ""
 }
 
 // Servers implements [runState].

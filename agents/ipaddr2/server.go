@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"fmt"
-	"os"
 
 	"holdfast/agents/internal/admission"
 	"holdfast/agents/internal/lease"
@@ -15,8 +14,6 @@ type server interface {
 	// CheckPrimary returns an error if the server is not in the primary component, or if this is
 	// unknown.
 	CheckPrimary() error
-	// Exists reports whether this node has the socket of a server.
-	Exists() bool
 	// Peers returns the result of [admission.Conn.Peers].
 	Peers(ctx context.Context) ([]string, error)
 	// NotifyService returns when holdfast-takeover.service has checked the sessions of the server.
@@ -40,12 +37,6 @@ func (f localServer) CheckPrimary() error {
 		return fmt.Errorf("the server is not in the primary component (%s)", state)
 	}
 	return nil
-}
-
-// Exists implements [server].
-func (f localServer) Exists() bool {
-	_, err := os.Stat(f.Socket())
-	return err == nil
 }
 
 // Peers implements [server].

@@ -25,7 +25,7 @@ func (a *agent) stop(ctx context.Context, req *ocf.Request) (ocf.Code, error) {
 	defer unlock()
 	isFollowing := a.followsServer(ctx, req, s)
 	s.endConnections = s.endConnections || isFollowing
-	hadClients := a.state.IsStarted(req.Instance) && !a.isWithheld(req) // another program may have removed the address
+	hadClients := a.state.IsStarted(req.Instance) && !a.state.IsWithheld(req.Instance) // another program may have removed the address
 	if err := errors.Join(a.state.SetStarted(req.Instance, false), a.storeWait(ctx, req, "")); err != nil {
 		return 0, err // the address could be restored after the stop
 	}

@@ -31,7 +31,7 @@ func (a *agent) watch(ctx context.Context, req *ocf.Request) (longpoll.Events, e
 		go a.publishClients(ctx, req.Meta.OnNode(), s.wanted.IP)
 	}
 	hasWork := a.state.HasSecondBurst(req.Instance)
-	return regularChecks{changes, func() bool { return hasWork || a.isWithheld(req) }}, nil
+	return regularChecks{changes, func() bool { return hasWork || a.state.IsWithheld(req.Instance) }}, nil
 }
 
 // regularChecks also ends a wait after a second while isNeeded returns true: the monitor has to send the second burst

@@ -7,8 +7,8 @@ import (
 	"syscall"
 	"time"
 
+	"holdfast/agents/internal/admission"
 	"holdfast/agents/internal/floating"
-	"holdfast/agents/internal/localdb"
 	"holdfast/ocf"
 )
 
@@ -21,9 +21,9 @@ const balancerDelay = 30 * time.Millisecond
 // connections. It only logs errors: a failed stop would get the node fenced, and the service ends the sessions later.
 func (a *agent) endSessions(ctx context.Context, req *ocf.Request, ended []connection, removed time.Time) {
 	var err error
-	if floating.IsForReading(req.Resource()) {
-		err = a.endReaderSessions(ctx, ended)
-	} else if err = a.endWriterSessions(ctx, removed); isRefusal(err) {
+	if floating.IsForReading(req.Resource()) || a.state.HasWriter() { // the node does not change its role
+		err = a.endSessionsOf(ctx, ended)
+	} else if err = a.endWriterSessions(ctx, removed); admission.IsRefusal(err) {
 		// The service has a session of its own, also if clients use all connections.
 		if a.server.NotifyService() == nil && !a.admission.IsFormerWriter() {
 			err = nil
@@ -32,11 +32,6 @@ func (a *agent) endSessions(ctx context.Context, req *ocf.Request, ended []conne
 	if err != nil && !errors.Is(err, syscall.ECONNREFUSED) && !errors.Is(err, fs.ErrNotExist) { // then no server runs
 		req.Log.Warn("could not end the sessions of the floating IP yet", "error", err)
 	}
-}
-
-func isRefusal(err error) bool {
-	_, isRefusal := errors.AsType[*localdb.Error](err)
-	return isRefusal
 }
 
 func (a *agent) endWriterSessions(ctx context.Context, removed time.Time) error {
@@ -57,7 +52,7 @@ func (a *agent) endWriterSessions(ctx context.Context, removed time.Time) error 
 	return errors.Join(err, conn.EndWriterSessions(ctx))
 }
 
-func (a *agent) endReaderSessions(ctx context.Context, ended []connection) error {
+func (a *agent) endSessionsOf(ctx context.Context, ended []connection) error {
 	if len(ended) == 0 {
 		return nil
 	}

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"holdfast/agents/internal/admission"
-	"holdfast/agents/internal/localdb"
 )
 
 const (
@@ -41,7 +40,7 @@ func (d *database) use(ctx context.Context, timeout time.Duration, do func(conte
 		return fmt.Errorf("%w: %w", errNoConnection, err)
 	}
 	err := do(ctx, d.conn)
-	if _, isRefusal := errors.AsType[*localdb.Error](err); err != nil && !isRefusal {
+	if err != nil && !admission.IsRefusal(err) {
 		d.conn.Close()
 		d.conn = nil
 	}
@@ -61,7 +60,7 @@ func (d *database) connect(ctx context.Context) (err error) {
 	if time.Since(d.denied) < deniedPause {
 		return errors.New("the server has denied the last login")
 	}
-	if d.conn, err = d.Open(ctx); admission.IsLoginDenied(err) {
+	if d.conn, err = d.Open(ctx); admission.IsDenied(err) {
 		d.denied = time.Now()
 	}
 	return err

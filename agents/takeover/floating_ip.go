@@ -22,6 +22,27 @@ type floatingIP struct {
 	memory      decide.Memory
 	renewed     time.Time
 	stopDefence context.CancelFunc // nil without a lease
+	// added is closed when the last action that adds the address has ended; nil before the first. That action waits for the
+	// server, so the event loop must go on: the server may wait for it with the next view.
+	added      chan struct{}
+	wasRunning bool // Pacemaker ran the resource here when this node was last in contact with the others
+}
+
+// isAdding reports whether an action still adds the address.
+func (f *floatingIP) isAdding() bool {
+	select {
+	case <-f.added:
+		return false
+	default:
+		return f.added != nil
+	}
+}
+
+// awaitAdded returns when no action adds the address.
+func (f *floatingIP) awaitAdded() {
+	if f.added != nil {
+		<-f.added
+	}
 }
 
 // renewalInterval is the shortest time between two renewals of a lease.
@@ -39,6 +60,10 @@ type decision struct {
 
 // decide observes the address and decides. o has all other facts. It only logs errors, because the next step tries again.
 func (f *floatingIP) decide(o decide.Observation) decision {
+	if o.IsCurrent {
+		f.wasRunning = o.IsRunning
+	}
+	o.IsRunning = o.IsRunning || f.wasRunning // the others do not see a stop without quorum
 	d := decision{Observation: o}
 	var err error
 	if d.Address, d.link, err = observeAddress(f.Resource); err != nil {

@@ -21,13 +21,13 @@ func (s *service) keepOut(ctx context.Context, next decide.KeepOut) {
 	case next.IsOut():
 		s.saved.save() // first, so that a restarted service lets the server in again
 		if err := s.isolate(ctx, 1); err != nil {
-			log.Printf("could not keep the server out of the cluster: %v", err)
-			if errors.Is(err, errNoConnection) {
+			s.isolationLog.printf("could not keep the server out of the cluster: %v", err)
+			if errors.Is(err, errNoConnection) || admission.IsRefusal(err) { // after a timeout, the server may still do it
 				s.saved.KeepOut.Until, s.saved.KeepOut.HasLeft = time.Time{}, false
 			}
 			return
 		}
-		if next.HasLeft {
+		if s.isolationLog = ""; next.HasLeft {
 			log.Print("clients cannot commit here, and Pacemaker cannot move the floating IP; the server leaves the cluster until Pacemaker runs again")
 			return
 		}
@@ -35,10 +35,10 @@ func (s *service) keepOut(ctx context.Context, next decide.KeepOut) {
 	default:
 		if err := s.isolate(ctx, 0); err != nil {
 			s.saved.KeepOut = last
-			log.Printf("could not let the server rejoin; run SET GLOBAL wsrep_provider_options='gmcast.isolate=0': %v", err)
+			s.isolationLog.printf("could not let the server rejoin; run SET GLOBAL wsrep_provider_options='gmcast.isolate=0': %v", err)
 			return
 		}
-		log.Print("the server may rejoin")
+		s.isolationLog.printf("the server may rejoin")
 	}
 }
 

@@ -48,6 +48,8 @@ type service struct {
 	changed      time.Time // when the CIB last changed
 	staleSince   time.Time // when it first changed after the last simulation; zero if it has not
 	isSimulating bool
+	hasSkipped   bool // the last step has not decided for an address that was being added
+	isolationLog lastMessage
 }
 
 func newService(cluster *crm.Cluster) *service {
@@ -99,7 +101,7 @@ func (s *service) run(ctx context.Context) {
 		}
 		s.step(ctx, v.gate)
 		next := s.startSimulation(ctx)
-		if s.fitness != nil || s.saved.KeepOut.HasLeft {
+		if s.fitness != nil || s.saved.KeepOut.HasLeft || s.hasSkipped {
 			next = min(next, monitor.RecheckInterval)
 		}
 		timer.Reset(next)
@@ -118,6 +120,9 @@ func (s *service) applyView(v view) {
 
 // applyPlacement takes a new version of the CIB. The lease of a resource that was changed or deleted ends.
 func (s *service) applyPlacement(ctx context.Context, p placement) {
+	if p.version.Configuration() != s.placement.version.Configuration() {
+		markFollowing(p.Configuration)
+	}
 	s.placement, s.changed = p, time.Now()
 	s.shareClients(ctx, p.Configuration.Resources)
 	s.sessions.configuration.Store(&p.Configuration)
@@ -128,6 +133,7 @@ func (s *service) applyPlacement(ctx context.Context, p placement) {
 		if slices.ContainsFunc(p.changeable(), f.Equal) {
 			return false
 		}
+		f.awaitAdded()
 		f.act(ctx, f.decide(decide.Observation{Node: p.Own}))
 		return true
 	})
@@ -143,27 +149,37 @@ func (s *service) applyPlacement(ctx context.Context, p placement) {
 func (s *service) step(ctx context.Context, gate io.Closer) {
 	decisions := map[*floatingIP]decision{}
 	for f, o := range s.observe() {
-		decisions[f] = f.decide(o)
-	}
-	var actions sync.WaitGroup
-	act := func(adds bool) {
-		for f, d := range decisions {
-			if d.action.Adds() == adds {
-				actions.Go(func() { f.act(ctx, d) })
-			}
+		if o.Server.State != decide.Primary { // the address must go before the server rejoins
+			f.awaitAdded()
+		}
+		if !f.isAdding() {
+			decisions[f] = f.decide(o)
 		}
 	}
-	act(false)
-	actions.Wait()
+	s.hasSkipped = len(decisions) < len(s.addresses)
+	var removals sync.WaitGroup
+	for f, d := range decisions {
+		if !d.action.Adds() {
+			removals.Go(func() { f.act(ctx, d) })
+		}
+	}
+	removals.Wait()
 	if gate != nil {
 		if s.database.IsFormerWriter() { // the server did not answer when the address was removed
 			s.sessions.check(admission.Timeout)
 		}
 		gate.Close()
 	}
-	act(true)
+	for f, d := range decisions {
+		if d.action.Adds() {
+			f.added = make(chan struct{})
+			go func(added chan struct{}) {
+				defer close(added)
+				f.act(ctx, d)
+			}(f.added)
+		}
+	}
 	s.publish(ctx) // while the agent checks for a start on another node, the agent there can see the score of a lease
-	actions.Wait()
 	s.finishStep(ctx, decisions)
 }
 

@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"errors"
-	"log"
 	"sync/atomic"
 	"time"
 
@@ -22,7 +21,7 @@ type sessionKeeper struct {
 	database      *database
 	configuration atomic.Pointer[floating.Configuration] // nil before the first CIB
 	requests      chan chan struct{}                     // each is closed after the next check
-	problem       string                                 // the last one in the log
+	problem       lastMessage
 }
 
 // check returns when the keeper has checked the sessions, or after timeout.
@@ -42,8 +41,9 @@ func (k *sessionKeeper) check(timeout time.Duration) {
 // run checks the sessions each second, and on request, until ctx ends.
 func (k *sessionKeeper) run(ctx context.Context) {
 	var catchingUp chan error // nil unless a causal read runs
+	tenure := 0               // in which it began
 	for ticker := time.NewTicker(tick); ; {
-		done, hasCaughtUp := make(chan struct{}), false
+		done, hasCaughtUp := make(chan struct{}), func() bool { return false }
 		select {
 		case <-ctx.Done():
 			return
@@ -52,13 +52,14 @@ func (k *sessionKeeper) run(ctx context.Context) {
 				time.Sleep(10 * time.Millisecond)
 			}
 		case err := <-catchingUp:
-			if catchingUp, hasCaughtUp = nil, err == nil; !hasCaughtUp {
+			if catchingUp = nil; err != nil {
 				continue
 			}
+			hasCaughtUp = func() bool { return k.database.Tenure() == tenure }
 		case <-ticker.C:
 		}
 		if k.adjust(ctx, hasCaughtUp) && catchingUp == nil {
-			catchingUp = make(chan error, 1)
+			catchingUp, tenure = make(chan error, 1), k.database.Tenure()
 			go func(result chan<- error) {
 				ctx, cancel := context.WithTimeout(ctx, catchUpTimeout)
 				defer cancel()
@@ -71,7 +72,7 @@ func (k *sessionKeeper) run(ctx context.Context) {
 
 // adjust sets whether new sessions wait, and ends those of a former writer. It reports whether this node is a holder whose
 // clients still wait.
-func (k *sessionKeeper) adjust(ctx context.Context, hasCaughtUp bool) (isBehind bool) {
+func (k *sessionKeeper) adjust(ctx context.Context, hasCaughtUp func() bool) (isBehind bool) {
 	c, server := k.configuration.Load(), k.database.Server
 	if !server.IsFormerWriter() && (c == nil || len(c.Resources) == 0 && !server.HasWaits()) {
 		return false
@@ -84,7 +85,7 @@ func (k *sessionKeeper) adjust(ctx context.Context, hasCaughtUp bool) (isBehind 
 			if observeErr != nil {
 				return observeErr
 			}
-			mustWait := decide.MustWait(addresses, c.FreshReads && len(c.Resources) > 0, server.HasWaits() && !hasCaughtUp)
+			mustWait := decide.MustWait(addresses, c.FreshReads && len(c.Resources) > 0, server.HasWaits() && !hasCaughtUp())
 			isBehind = mustWait && decide.IsHolder(addresses)
 			err = errors.Join(server.SetFreshReads(c.FreshReads), conn.SetWaits(mustWait))
 		}
@@ -95,9 +96,8 @@ func (k *sessionKeeper) adjust(ctx context.Context, hasCaughtUp bool) (isBehind 
 	})
 	if err == nil || errors.Is(err, errNoConnection) {
 		k.problem = ""
-	} else if err.Error() != k.problem {
-		k.problem = err.Error()
-		log.Printf("could not check the sessions of the server: %v", err)
+	} else {
+		k.problem.printf("could not check the sessions of the server: %v", err)
 	}
 	return isBehind
 }

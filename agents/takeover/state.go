@@ -10,6 +10,7 @@ import (
 	"os"
 	"time"
 
+	"holdfast/agents/internal/floating"
 	"holdfast/agents/internal/lease"
 	"holdfast/agents/takeover/decide"
 	"holdfast/internal/atomicfile"
@@ -74,5 +75,21 @@ func (s *service) rememberServers() {
 	}
 	if err != nil {
 		log.Printf("could not save the names of the servers: %v", err)
+	}
+}
+
+// markFollowing keeps a [lease.FollowsFile] for exactly the resources that follow a server.
+func markFollowing(c floating.Configuration) {
+	errs := []error{os.MkdirAll(lease.Directory, 0o755)}
+	for _, id := range lease.Resources(lease.Directory, lease.FollowsFile) {
+		if _, follows := c.Find(id); !follows {
+			errs = append(errs, os.Remove(lease.FollowsFile(lease.Directory, id)))
+		}
+	}
+	for _, r := range c.Resources {
+		errs = append(errs, os.WriteFile(lease.FollowsFile(lease.Directory, r.ID), nil, 0o644))
+	}
+	if err := errors.Join(errs...); err != nil {
+		log.Printf("could not mark the floating IPs of the servers: %v", err)
 	}
 }

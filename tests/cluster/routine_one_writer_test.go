@@ -22,8 +22,8 @@ func oneWriterCases() []routineCase {
 	}
 }
 
-// waitSyncWait waits until the new sessions of a node get this wsrep_sync_wait.
-func (f *fixture) waitSyncWait(t *testing.T, node, want string) {
+// waitGlobalSyncWait waits until the new sessions of a node get this wsrep_sync_wait.
+func (f *fixture) waitGlobalSyncWait(t *testing.T, node, want string) {
 	t.Helper()
 	waitUntil(t, f.timeout, "wsrep_sync_wait="+want+" on "+node, func(context.Context) (string, bool) {
 		got := f.runSQL(t, node, "SELECT @@global.wsrep_sync_wait")
@@ -36,7 +36,7 @@ func testLaggingHolder(t *testing.T, f *fixture) {
 		f.setServerParameter(t, "fresh_reads="+hasFreshReads)
 		holder, others := f.holder(t)
 		target := others[0]
-		f.waitSyncWait(t, target, map[string]string{"true": "7", "false": "0"}[hasFreshReads])
+		f.waitGlobalSyncWait(t, target, map[string]string{"true": "7", "false": "0"}[hasFreshReads])
 		f.runSQL(t, holder, createCounter)
 		f.runSQL(t, target, "SET SESSION wsrep_sync_wait=1; "+readCounter)
 		release := f.holdLock(t, target, "FLUSH TABLES WITH READ LOCK")
@@ -51,7 +51,7 @@ func testLaggingHolder(t *testing.T, f *fixture) {
 		}
 		timer.Stop()
 		release()
-		f.waitSyncWait(t, target, "0")
+		f.waitGlobalSyncWait(t, target, "0")
 		f.run(t, target, "crm_resource", "--clear", "--resource=vip")
 		f.waitCalm(t, vip)
 	}

@@ -115,12 +115,19 @@ func (s Server) Open(ctx context.Context) (*Conn, error) {
 	return &Conn{conn, s}, nil
 }
 
-// IsLoginDenied reports whether an error of [Server.Open] means that the account is missing or has a password. Then
-// no later attempt succeeds either.
-func IsLoginDenied(err error) bool {
-	const wrongPassword, hostDenied, noPassword, accountLocked = 1045, 1130, 1698, 4151
+// IsDenied reports whether an error means that the account is missing, has a password, or lacks privileges. Then no later
+// attempt succeeds either.
+func IsDenied(err error) bool {
+	const wrongPassword, hostDenied, tableDenied, noPrivilege, noPlugin, noPassword, mustChangePassword, expired, locked = 1045, 1130, 1142, 1227, 1524, 1698, 1820, 1862, 4151
+	denials := []int{wrongPassword, hostDenied, tableDenied, noPrivilege, noPlugin, noPassword, mustChangePassword, expired, locked}
 	refusal, ok := errors.AsType[*localdb.Error](err)
-	return ok && slices.Contains([]int{wrongPassword, hostDenied, noPassword, accountLocked}, refusal.Number)
+	return ok && slices.Contains(denials, refusal.Number) || errors.Is(err, localdb.ErrOSUser)
+}
+
+// IsRefusal reports whether the server has answered a login or a statement with an error.
+func IsRefusal(err error) bool {
+	_, isRefusal := errors.AsType[*localdb.Error](err)
+	return isRefusal
 }
 
 // Value returns the last column of the only row of a query.

@@ -9,8 +9,6 @@ import (
 	"strconv"
 	"strings"
 	"time"
-
-	"holdfast/agents/internal/localdb"
 )
 
 // formerWriterFile exists from when the node gives up an address for writing until the sessions of that time are killed.
@@ -63,7 +61,7 @@ func (c *Conn) kill(isSelected func(client netip.AddrPort) bool) (killed map[str
 		}
 		// The server refuses if the session has ended, or runs a schema change that Galera has already replicated.
 		_, err := c.Query("KILL CONNECTION " + row[idColumn])
-		if _, isRefused := errors.AsType[*localdb.Error](err); err != nil && !isRefused {
+		if err != nil && !IsRefusal(err) {
 			return nil, fmt.Errorf("kill the session %s: %w", row[idColumn], err)
 		}
 		if err == nil {

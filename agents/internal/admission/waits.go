@@ -18,6 +18,8 @@ const (
 	waitsFile    = "waits"         // exists only while new sessions wait
 )
 
+const tenureFile = "tenure"
+
 // CatchUp returns when the server has applied all that the cluster had committed before the call.
 func (s Server) CatchUp(ctx context.Context) error {
 	conn, err := localdb.Open(ctx, s.Socket())
@@ -25,7 +27,7 @@ func (s Server) CatchUp(ctx context.Context) error {
 		return err
 	}
 	defer conn.Close()
-	if _, err = conn.Query("SET SESSION wsrep_sync_wait=1, max_statement_time=0"); err == nil {
+	if _, err = conn.Query("SET SESSION wsrep_sync_wait=1, wsrep_dirty_reads=OFF, max_statement_time=0"); err == nil {
 		_, err = conn.Query("SELECT 1")
 	}
 	return err
@@ -36,6 +38,16 @@ func (s Server) HasWaits() bool {
 	_, exists := s.readFile(waitsFile)
 	return exists
 }
+
+// Tenure returns a number that changes whenever the node gets an address for writing while it lags. A causal read that began
+// in an earlier tenure does not cover the writes of the holder in between.
+func (s Server) Tenure() int {
+	tenure, _ := s.readFile(tenureFile) // 0 before the first one
+	return tenure
+}
+
+// BeginTenure changes the result of [Server.Tenure]. The caller must have the lock.
+func (s Server) BeginTenure() error { return s.writeFile(tenureFile, s.Tenure()+1) }
 
 // SetWaits sets whether each statement of a new session first waits until the server has caught up. Without the waits,
 // the server has the operator's wsrep_sync_wait. Open sessions keep theirs. The caller must have the lock.

@@ -44,6 +44,8 @@ type Nodes struct {
 	Own string
 	// Remembered has the values of [MemberAttribute] by node. Pacemaker deletes the attributes of a lost node.
 	Remembered map[string]string
+	// Awaited is the holder for which this node waits. If Pacemaker starts there again, it has no history until its probe.
+	Awaited string
 }
 
 // IsOnline reports whether Pacemaker runs on a node.
@@ -96,6 +98,12 @@ func (n Nodes) Running(resource string) (nodes []string) {
 // Claims returns the other nodes on which a resource runs, or that have a lease of it.
 func (n Nodes) Claims(resource string) (claims []Claim) {
 	nodes := n.Running(resource)
+	isKnown := func(o cib.Operation) bool {
+		return o.Node == n.Awaited && o.Entry == resource+"_last_0" && !o.Pending()
+	}
+	if n.IsOnline(n.Awaited) && !slices.ContainsFunc(n.Operations, isKnown) {
+		nodes = append(nodes, n.Awaited)
+	}
 	for node, score := range n.Scores(resource) {
 		if score >= LeaseScore {
 			nodes = append(nodes, node)

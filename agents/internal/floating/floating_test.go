@@ -33,7 +33,7 @@ func TestRead(t *testing.T) {
 	for _, r := range c.Writers() {
 		writers = append(writers, r.ID)
 	}
-	if slices.Sort(writers); !slices.Equal(writers, []string{"grouped", "ipv6", "vip"}) || !c.Has("reader-1") || c.FreshReads {
+	if slices.Sort(writers); !slices.Equal(writers, []string{"grouped", "ipv6", "vip"}) || len(c.Resources) != 4 || c.FreshReads {
 		t.Errorf("the configuration is %+v", c)
 	}
 }
@@ -75,6 +75,25 @@ func TestRival(t *testing.T) {
 		}}
 		if rival, _ := n.Rival(n.Claims("vip"), test.peers); rival.Node != test.want || rival.IsLost != (test.want == "db1") {
 			t.Errorf("%s: the rival is %+v, want %q", test.name, rival, test.want)
+		}
+	}
+}
+
+// Pacemaker starts again on a holder that it had lost. The node still has the address, but no history.
+func TestClaimOfAwaitedHolder(t *testing.T) {
+	probe := cib.Operation{Node: "db1", Entry: "vip_last_0", Action: "monitor", RC: 7}
+	pending := probe
+	pending.Status = cib.StatusPending
+	for name, test := range map[string]struct {
+		isOnline   bool
+		operations []cib.Operation
+		want       int
+	}{
+		"fenced": {false, nil, 0}, "no probe yet": {true, nil, 1}, "probe runs": {true, []cib.Operation{pending}, 1}, "not found": {true, []cib.Operation{probe}, 0},
+	} {
+		n := Nodes{Own: "db2", Awaited: "db1", State: cib.State{NodeStates: []cib.NodeState{{Name: "db1", Online: test.isOnline}}, Operations: test.operations}}
+		if got := n.Claims("vip"); len(got) != test.want {
+			t.Errorf("%s: the claims are %v", name, got)
 		}
 	}
 }

@@ -39,9 +39,12 @@ func (r Resource) Equal(other Resource) bool {
 // IsForReading reports whether the clients of a resource only read.
 func IsForReading(resource string) bool { return strings.HasPrefix(resource, crm.ReaderPrefix) }
 
-// Has reports whether a resource follows a server.
-func (c Configuration) Has(resource string) bool {
-	return slices.ContainsFunc(c.Resources, func(r Resource) bool { return r.ID == resource })
+// Find returns a resource if it follows a server.
+func (c Configuration) Find(id string) (r Resource, follows bool) {
+	if at := slices.IndexFunc(c.Resources, func(r Resource) bool { return r.ID == id }); at >= 0 {
+		return c.Resources[at], true
+	}
+	return r, false
 }
 
 // Writers returns the resources for writing.

@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"os"
 	"path/filepath"
+	"strings"
 	"time"
 )
 
@@ -44,6 +45,22 @@ func ReleaseFile(directory, resource string) string {
 // allow its address yet. It has the reason. Its modification time is when another machine last answered for the address.
 func WaitFile(directory, resource string) string {
 	return filepath.Join(directory, "IPaddr2-"+filepath.Base(resource)+".waiting")
+}
+
+// FollowsFile returns the path of an empty file that the service keeps for each resource that follows a server. The agent
+// needs it if it cannot read the CIB.
+func FollowsFile(directory, resource string) string {
+	return filepath.Join(directory, "IPaddr2-"+filepath.Base(resource)+".follows")
+}
+
+// Resources returns the resources that have a kind of file, such as [StartFile].
+func Resources(directory string, file func(directory, resource string) string) (resources []string) {
+	prefix, suffix, _ := strings.Cut(file(directory, "*"), "*")
+	paths, _ := filepath.Glob(prefix + "*" + suffix) // the pattern is valid
+	for _, path := range paths {
+		resources = append(resources, strings.TrimSuffix(strings.TrimPrefix(path, prefix), suffix))
+	}
+	return resources
 }
 
 // ServersFile returns the path of a JSON object, in which the service remembers the name of the server of each node.
