@@ -22,21 +22,12 @@ func oneWriterCases() []routineCase {
 	}
 }
 
-// waitGlobalSyncWait waits until the new sessions of a node get this wsrep_sync_wait.
-func (f *fixture) waitGlobalSyncWait(t *testing.T, node, want string) {
-	t.Helper()
-	waitUntil(t, f.timeout, "wsrep_sync_wait="+want+" on "+node, func(context.Context) (string, bool) {
-		got := f.runSQL(t, node, "SELECT @@global.wsrep_sync_wait")
-		return got, got == want
-	})
-}
-
 func testLaggingHolder(t *testing.T, f *fixture) {
-	for _, hasFreshReads := range []string{"true", "false"} {
+	for hasFreshReads, othersWait := range map[string]string{"true": "7", "false": "0"} {
 		f.setServerParameter(t, "fresh_reads="+hasFreshReads)
 		holder, others := f.holder(t)
 		target := others[0]
-		f.waitGlobalSyncWait(t, target, map[string]string{"true": "7", "false": "0"}[hasFreshReads])
+		f.waitSyncWait(t, othersWait)
 		f.runSQL(t, holder, createCounter)
 		f.runSQL(t, target, "SET SESSION wsrep_sync_wait=1; "+readCounter)
 		release := f.holdLock(t, target, "FLUSH TABLES WITH READ LOCK")
@@ -51,7 +42,7 @@ func testLaggingHolder(t *testing.T, f *fixture) {
 		}
 		timer.Stop()
 		release()
-		f.waitGlobalSyncWait(t, target, "0")
+		f.waitSyncWait(t, othersWait)
 		f.run(t, target, "crm_resource", "--clear", "--resource=vip")
 		f.waitCalm(t, vip)
 	}
