@@ -221,11 +221,11 @@ func disk() []Fault {
 // takes minutes on busy machines.
 const SettleLimit = 300 * time.Second
 
-// waitSettled returns a command that waits until Pacemaker has no pending actions. After limit, it
+// waitSettled returns a command that waits until Pacemaker has no pending actions. After SettleLimit, it
 // prints an error and fails.
-func waitSettled(limit time.Duration) string {
+func waitSettled() string {
 	return fmt.Sprintf("crm_resource --wait --timeout=%.0fs || { rc=$?; [ $rc -ne 124 ] || "+
-		"echo 'Pacemaker still had pending actions after %.0f s (crm_resource --wait)' >&2; exit $rc; }", limit.Seconds(), limit.Seconds())
+		"echo 'Pacemaker still had pending actions after %.0f s (crm_resource --wait)' >&2; exit $rc; }", SettleLimit.Seconds(), SettleLimit.Seconds())
 }
 
 // The commands of an administrator. A change is in the CIB when its command returns.
@@ -239,7 +239,7 @@ const (
 
 // planned returns the interruptions that an administrator causes.
 func planned() []Fault {
-	settled := waitSettled(SettleLimit)
+	settled := waitSettled()
 	return []Fault{
 		{Name: "planned-move", Description: "An administrator moves the floating IP to another node.",
 			Expected: "The floating IP moves at once. Writes fail only briefly." + noLoss,

@@ -13,7 +13,7 @@ func moveToLaggingNode() Fault {
 		Name:        "move-to-lagging-node",
 		Description: "A client holds a global read lock on a node without the floating IP, and an administrator moves the floating IP to this node.",
 		Expected:    "The floating IP moves. Clients wait until the lock ends, 3 s after the move, and the server has caught up. No client reads old data." + noLoss,
-		Inject:      []Step{scriptStep(Other, lockServer), scriptStep(Holder, moveAddress+waitSettled(SettleLimit)).withPause(3 * time.Second)},
+		Inject:      []Step{scriptStep(Other, lockServer), scriptStep(Holder, moveAddress+waitSettled()).withPause(3 * time.Second)},
 		Undo:        []Step{scriptStep(Other, unlockServer), scriptStep(Holder, clearMove)},
 		Hold:        3 * time.Second, UndoFirst: true,
 	}
@@ -22,7 +22,7 @@ func moveToLaggingNode() Fault {
 // takeoverByLaggingNode returns a fault after which the only successor has an old Galera view without the node that has
 // the floating IP. A server reports a view only after it has applied all earlier writes.
 func takeoverByLaggingNode() Fault {
-	settled := waitSettled(SettleLimit)
+	settled := waitSettled()
 	return Fault{
 		Name: "lagging-successor",
 		Description: "A client holds a global read lock on a node without the floating IP, while a third node returns from standby. " +
@@ -65,7 +65,7 @@ func unfencedHolder() Fault {
 		Name: "corosync-hang-unfenced", Description: "corosync is suspended (SIGSTOP) on the node with the floating IP, while no fence device works.",
 		Expected: "The node serves clients, and no other node does. When fencing works again, the node is fenced, the floating IP moves, and the node rejoins." + noLoss,
 		Inject: []Step{
-			scriptStep(Holder, disableFencing+waitSettled(SettleLimit)+"; "+signalScript("corosync.service", "STOP")),
+			scriptStep(Holder, disableFencing+waitSettled()+"; "+signalScript("corosync.service", "STOP")),
 			scriptStep(Other, awaitLostNode+PrintTime),
 		},
 		Undo: []Step{scriptStep(Other, enableFencing), scriptStep(Holder, continueCorosync)},
