@@ -28,7 +28,7 @@ func waitingCases() []routineCase {
 		{name: "waiting-clients-many", expected: "after a power cut, thousands of old clients and the youngest ones get an error", run: testManyWaitingClients},
 		{name: "waiting-clients-fenced", expected: "clients that connect while the holder has no Corosync get an error when it is fenced", run: testClientsOfFencedHolder},
 		{name: "waiting-clients-reader", expected: "the clients of an address for reading get an error, and those of other nodes go on", run: testWaitingReaders},
-		{name: "waiting-clients-ipv6", expected: "young clients of an IPv6 address get an error after Pacemaker's start", run: testWaitingIPv6},
+		{name: "waiting-clients-ipv6", expected: "young clients of an IPv6 address get an error after a power cut", run: testWaitingIPv6},
 		{name: "waiting-clients-keepalive", expected: "with the documented keepalive, a client that no node resets gets an error", run: testKeepalive},
 	}
 }
@@ -280,4 +280,5 @@ func testKeepalive(t *testing.T, f *fixture) {
 	f.powerOff(t, holder)
 	f.waitLost(t, third, holder)
 	checkConnectionLost(t, clients[0], time.Minute)
+	f.undoChanges(t, third) // the repair would restart all servers for this
 }
