@@ -3,8 +3,6 @@ package main
 import (
 	"context"
 	"errors"
-	"io/fs"
-	"syscall"
 	"time"
 
 	"holdfast/agents/internal/admission"
@@ -15,7 +13,7 @@ import (
 // This file has the rule 2 of DESIGN.md: what a node does after it has removed an address that follows a server.
 
 // balancerDelay is the time in which a load balancer learns that the address is gone. Until then, it opens sessions here.
-const balancerDelay = 30 * time.Millisecond
+const balancerDelay = 50 * time.Millisecond
 
 // endSessions ends the sessions that came through the address, which was removed at the given time. ended are its
 // connections. It only logs errors: a failed stop would get the node fenced, and the service ends the sessions later.
@@ -29,7 +27,7 @@ func (a *agent) endSessions(ctx context.Context, req *ocf.Request, ended []conne
 			err = nil
 		}
 	}
-	if err != nil && !errors.Is(err, syscall.ECONNREFUSED) && !errors.Is(err, fs.ErrNotExist) { // then no server runs
+	if err != nil && !admission.IsAbsent(err) {
 		req.Log.Warn("could not end the sessions of the floating IP yet", "error", err)
 	}
 }

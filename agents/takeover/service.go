@@ -230,6 +230,7 @@ func (s *service) finishStep(ctx context.Context, decisions map[*floatingIP]deci
 	if server.State == decide.Ended {
 		server.State, s.saved.PID = decide.Unknown, 0
 	}
+	s.sessions.hasServer.Store(s.saved.PID != 0)
 	if isNonPrimary := server.State == decide.NonPrimary; isNonPrimary && s.ready == nil {
 		var watch context.Context
 		watch, s.stopReady = context.WithCancel(ctx)

@@ -11,8 +11,12 @@ import (
 	"holdfast/agents/takeover/decide"
 )
 
-// catchUpTimeout limits a causal read. Galera ends it after 30 s.
-const catchUpTimeout = 35 * time.Second
+const (
+	// catchUpTimeout limits a causal read. Galera ends it after 30 s.
+	catchUpTimeout = 35 * time.Second
+	// listenPoll is the time between two attempts to connect to a server that starts.
+	listenPoll = 50 * time.Millisecond
+)
 
 // sessionKeeper keeps the sessions of the server in line with the addresses of this node. The agent does that when it
 // changes an address, but a server can also start, catch up, or answer again. The keeper runs beside the event loop, which
@@ -20,6 +24,8 @@ const catchUpTimeout = 35 * time.Second
 type sessionKeeper struct {
 	database      *database
 	configuration atomic.Pointer[floating.Configuration] // nil before the first CIB
+	hasServer     atomic.Bool                            // a server has reported a view, and still runs
+	isStarting    bool                                   // it did not listen yet at the last check
 	requests      chan chan struct{}                     // each is closed after the next check
 	problem       lastMessage
 }
@@ -44,9 +50,14 @@ func (k *sessionKeeper) run(ctx context.Context) {
 	tenure := 0               // in which it began
 	for ticker := time.NewTicker(tick); ; {
 		done, hasCaughtUp := make(chan struct{}), func() bool { return false }
+		var retry <-chan time.Time
+		if k.isStarting { // in maintenance mode, a load balancer uses the server without a promotion
+			retry = time.After(listenPoll)
+		}
 		select {
 		case <-ctx.Done():
 			return
+		case <-retry:
 		case done = <-k.requests:
 			for begin := time.Now(); k.configuration.Load() == nil && time.Since(begin) < tick; { // the request has started the service
 				time.Sleep(10 * time.Millisecond)
@@ -73,6 +84,7 @@ func (k *sessionKeeper) run(ctx context.Context) {
 // adjust sets whether new sessions wait, and ends those of a former writer. It reports whether this node is a holder whose
 // clients still wait.
 func (k *sessionKeeper) adjust(ctx context.Context, hasCaughtUp func() bool) (isBehind bool) {
+	k.isStarting = false
 	c, server := k.configuration.Load(), k.database.Server
 	if !server.IsFormerWriter() && (c == nil || len(c.Resources) == 0 && !server.HasWaits()) {
 		return false
@@ -94,6 +106,7 @@ func (k *sessionKeeper) adjust(ctx context.Context, hasCaughtUp func() bool) (is
 		}
 		return err
 	})
+	k.isStarting = k.hasServer.Load() && admission.IsAbsent(err)
 	if err == nil || errors.Is(err, errNoConnection) {
 		k.problem = ""
 	} else {

@@ -12,6 +12,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"syscall"
 	"time"
 
 	"holdfast/agents/internal/lease"
@@ -122,6 +123,11 @@ func IsDenied(err error) bool {
 	denials := []int{wrongPassword, hostDenied, tableDenied, noPrivilege, noPlugin, noPassword, mustChangePassword, expired, locked}
 	refusal, ok := errors.AsType[*localdb.Error](err)
 	return ok && slices.Contains(denials, refusal.Number) || errors.Is(err, localdb.ErrOSUser)
+}
+
+// IsAbsent reports whether an error means that no server listens.
+func IsAbsent(err error) bool {
+	return errors.Is(err, syscall.ECONNREFUSED) || errors.Is(err, fs.ErrNotExist)
 }
 
 // IsRefusal reports whether the server has answered a login or a statement with an error.
