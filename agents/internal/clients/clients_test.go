@@ -1,6 +1,7 @@
 package clients
 
 import (
+	"bytes"
 	"net"
 	"net/netip"
 	"slices"
@@ -40,9 +41,11 @@ func TestList(t *testing.T) {
 		checkList(t, "in the second round", l, c, b, a)
 		must(t, l.Age())
 		checkList(t, "after the second round", l, c, b)
-		if err := l.Add(make([]byte, maxFileSize+1)); err == nil {
-			t.Error("the list has no limit")
-		}
+		flood, newest := from(40003), from(40004)
+		must(t, l.Add(append(a.Append(nil), bytes.Repeat(flood.Append(nil), maxFileSize/RecordSize(l.IP)-1)...)))
+		must(t, l.Add(newest.Append(nil)))
+		checkList(t, "after a flood", l, newest, flood, c, b)
+		must(t, l.Age())
 		must(t, l.Age())
 		checkList(t, "after an empty round", l)
 	}

@@ -6,7 +6,6 @@ package clients
 import (
 	"encoding/binary"
 	"errors"
-	"fmt"
 	"io/fs"
 	"net/netip"
 	"os"
@@ -27,7 +26,7 @@ func (c Connection) Append(records []byte) []byte {
 	return append(records, c.Client.Addr().AsSlice()...)
 }
 
-// maxFileSize limits the memory that a flood of connections takes in /run. It is enough for 400,000 connections of IPv6.
+// maxFileSize limits the memory that a flood of connections takes in /run. Half of it is enough for 200,000 connections of IPv6.
 const maxFileSize = 8 << 20
 
 // List has all open connections of a floating IP, and some closed ones. It is two files of records, so that it outlasts
@@ -41,7 +40,7 @@ func (l List) path(age string) string {
 	return filepath.Join(l.Directory, "clients-"+l.IP.String()+"."+age)
 }
 
-// Add adds records. They replace an incomplete record of an earlier call.
+// Add adds records. They replace an incomplete record of an earlier call. If the file is full, its older half is dropped.
 func (l List) Add(records []byte) error {
 	file, err := os.OpenFile(l.path("new"), os.O_WRONLY|os.O_CREATE, 0o600)
 	if err != nil {
@@ -52,11 +51,18 @@ func (l List) Add(records []byte) error {
 	if err != nil {
 		return err
 	}
-	if info.Size()+int64(len(records)) > maxFileSize {
-		return fmt.Errorf("%s is full", file.Name())
+	size := int64(RecordSize(l.IP))
+	if _, err := file.WriteAt(records, info.Size()/size*size); err != nil || info.Size()+int64(len(records)) <= maxFileSize {
+		return err
 	}
-	_, err = file.WriteAt(records, info.Size()-info.Size()%int64(RecordSize(l.IP)))
-	return err
+	all, err := os.ReadFile(l.path("new"))
+	if err != nil {
+		return err
+	}
+	if err := os.WriteFile(l.path("half"), all[max(0, int64(len(all))-maxFileSize/2)/size*size:], 0o600); err != nil {
+		return err
+	}
+	return os.Rename(l.path("half"), l.path("new"))
 }
 
 // Age removes the connections that were not added since the previous call.
