@@ -29,9 +29,13 @@ const (
 type hardwareAddr [6]byte
 
 // findLink returns the interface that has ip, or else one in the network of ip, or else the zero value.
+// It ignores loopback interfaces: with lvs_support, the other nodes have ip there.
 func findLink(ip netip.Addr) (link net.Interface, hasIP bool, err error) {
 	links, err := net.Interfaces()
 	for _, l := range links {
+		if l.Flags&net.FlagLoopback != 0 {
+			continue
+		}
 		addresses, _ := l.Addrs() // the interface may have been deleted
 		for _, a := range addresses {
 			network, err := netip.ParsePrefix(a.String())

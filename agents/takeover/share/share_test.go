@@ -103,6 +103,13 @@ func (n testNode) start(t *testing.T, part func(context.Context) error) {
 	})
 }
 
+// configure runs commands of ip(8).
+func (n testNode) configure(t *testing.T, commands ...string) {
+	cmd := exec.Command("ip", "-batch", "-")
+	cmd.Stdin, cmd.Stderr = strings.NewReader(strings.Join(commands, "\n")), t.Output()
+	must(t, n.run(cmd.Run))
+}
+
 func newTestCluster(t *testing.T, holder, peer string) *testCluster {
 	c := &testCluster{server: netip.AddrPortFrom(netip.MustParsePrefix(holder).Addr(), 3306)}
 	var paths []string
@@ -119,13 +126,8 @@ func newTestCluster(t *testing.T, holder, peer string) *testCluster {
 		t.Cleanup(func() { n.namespace.Close() })
 		paths = append(paths, fmt.Sprintf("/proc/%d/fd/%d", os.Getpid(), n.namespace))
 	}
-	ip := func(n testNode, commands ...string) {
-		cmd := exec.Command("ip", "-batch", "-")
-		cmd.Stdin, cmd.Stderr = strings.NewReader(strings.Join(commands, "\n")), t.Output()
-		must(t, n.run(cmd.Run))
-	}
-	ip(c.holder, "link add eth0 type veth peer name eth0 netns "+paths[1], "link set eth0 up", "address add "+holder+" dev eth0 nodad")
-	ip(c.peer, "link set eth0 up", "address add "+peer+" dev eth0 nodad")
+	c.holder.configure(t, "link add eth0 type veth peer name eth0 netns "+paths[1], "link set eth0 up", "address add "+holder+" dev eth0 nodad")
+	c.peer.configure(t, "link set eth0 up", "address add "+peer+" dev eth0 nodad")
 	must(t, c.holder.run(func() (err error) {
 		c.listener, err = net.Listen("tcp", c.server.String())
 		return err
@@ -256,4 +258,22 @@ func TestWithoutHolder(t *testing.T) {
 	if !c.peer.has(lost) {
 		t.Error("a node without the floating IP has removed a connection from the list")
 	}
+}
+
+// checkLink checks that a node without the floating IP uses eth0 for its frames.
+func (n testNode) checkLink(t *testing.T) {
+	must(t, n.run(func() error {
+		link, hasIP, err := findLink(n.ip)
+		if link.Name != "eth0" || hasIP {
+			t.Errorf("got the interface %q and hasIP=%v, want eth0 and false", link.Name, hasIP)
+		}
+		return err
+	}))
+}
+
+// TestCopyOnLoopback: the copy of the floating IP that lvs_support leaves on a node does not make it the holder.
+func TestCopyOnLoopback(t *testing.T) {
+	c := newTestCluster(t, "192.0.2.1/24", "192.0.2.2/24")
+	c.peer.configure(t, "link set lo up", "address add 192.0.2.1/32 dev lo")
+	c.peer.checkLink(t)
 }
