@@ -2,17 +2,19 @@ package main
 
 import (
 	"context"
-	"net/netip"
+	"strings"
 
 	"holdfast/agents/internal/floating"
+	"holdfast/agents/takeover/share"
 )
 
 // shareClients lets all nodes know the connections of these floating IPs. It does not wait.
 func (s *service) shareClients(ctx context.Context, resources []floating.Resource) {
-	var ips []netip.Addr
+	var ips []share.FloatingIP
 	for _, r := range resources {
 		if r.IP.IsValid() {
-			ips = append(ips, r.IP)
+			nic, _, _ := strings.Cut(r.Parameters["nic"], ":") // nic=eth0:label
+			ips = append(ips, share.FloatingIP{IP: r.IP, NIC: nic})
 		}
 	}
 	s.clients.SetAddresses(ctx, ips)

@@ -28,20 +28,23 @@ const (
 
 type hardwareAddr [6]byte
 
-// findLink returns the interface that has ip, or else one in the network of ip, or else the zero value.
+// findLink returns the interface that has ip, or else nic, or without nic one in the network of ip, or else the zero value.
 // It ignores loopback interfaces: with lvs_support, the other nodes have ip there.
-func findLink(ip netip.Addr) (link net.Interface, hasIP bool, err error) {
+func findLink(ip netip.Addr, nic string) (link net.Interface, hasIP bool, err error) {
 	links, err := net.Interfaces()
 	for _, l := range links {
 		if l.Flags&net.FlagLoopback != 0 {
 			continue
+		}
+		if l.Name == nic {
+			link = l
 		}
 		addresses, _ := l.Addrs() // the interface may have been deleted
 		for _, a := range addresses {
 			network, err := netip.ParsePrefix(a.String())
 			if err == nil && network.Addr() == ip {
 				return l, true, nil
-			} else if err == nil && network.Contains(ip) {
+			} else if err == nil && nic == "" && network.Contains(ip) {
 				link = l
 			}
 		}

@@ -133,7 +133,7 @@ func (m *member) apply(e corosync.GroupEvent) {
 // sendRound sends the hardware address of this node. If the node has the floating IP, it also sends all connections.
 func (m *member) sendRound(ctx context.Context) error {
 	m.hasNewMembers, m.sinceRound = false, 0
-	link, isHolder, err := findLink(m.ip)
+	link, isHolder, err := findLink(m.ip, m.nic)
 	if err != nil {
 		return err
 	}

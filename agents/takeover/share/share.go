@@ -18,16 +18,22 @@ import (
 // retryDelay is the time after which a part that has failed begins again.
 const retryDelay = time.Second
 
+// FloatingIP is an address whose connections are shared.
+type FloatingIP struct {
+	IP  netip.Addr
+	NIC string // the name of its interface; empty for the one in the network of IP
+}
+
 // Service shares the connections of several floating IPs.
 type Service struct {
 	Directory string // for the lists
-	stop      map[netip.Addr]context.CancelFunc
+	stop      map[FloatingIP]context.CancelFunc
 }
 
 // SetAddresses shares the connections of exactly these floating IPs in the background, until ctx ends. It does not wait.
-func (s *Service) SetAddresses(ctx context.Context, ips []netip.Addr) {
+func (s *Service) SetAddresses(ctx context.Context, ips []FloatingIP) {
 	if s.stop == nil {
-		s.stop = map[netip.Addr]context.CancelFunc{}
+		s.stop = map[FloatingIP]context.CancelFunc{}
 	}
 	for ip, stop := range s.stop {
 		if !slices.Contains(ips, ip) {
@@ -39,7 +45,8 @@ func (s *Service) SetAddresses(ctx context.Context, ips []netip.Addr) {
 		if s.stop[ip] == nil {
 			var running context.Context
 			running, s.stop[ip] = context.WithCancel(ctx)
-			a := newAddress(clients.List{Directory: s.Directory, IP: ip})
+			a := newAddress(clients.List{Directory: s.Directory, IP: ip.IP})
+			a.nic = ip.NIC
 			go a.repeat(running, a.runFrames)
 			go a.repeat(running, a.runGroup)
 		}
@@ -49,6 +56,7 @@ func (s *Service) SetAddresses(ctx context.Context, ips []netip.Addr) {
 // address is the state of one floating IP.
 type address struct {
 	ip     netip.Addr
+	nic    string
 	opened chan clients.Connection // to this node, and not yet sent to the group
 
 	mu       sync.Mutex

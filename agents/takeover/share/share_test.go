@@ -263,7 +263,7 @@ func TestWithoutHolder(t *testing.T) {
 // checkLink checks that a node without the floating IP uses eth0 for its frames.
 func (n testNode) checkLink(t *testing.T) {
 	must(t, n.run(func() error {
-		link, hasIP, err := findLink(n.ip)
+		link, hasIP, err := findLink(n.ip, n.nic)
 		if link.Name != "eth0" || hasIP {
 			t.Errorf("got the interface %q and hasIP=%v, want eth0 and false", link.Name, hasIP)
 		}
@@ -275,5 +275,12 @@ func (n testNode) checkLink(t *testing.T) {
 func TestCopyOnLoopback(t *testing.T) {
 	c := newTestCluster(t, "192.0.2.1/24", "192.0.2.2/24")
 	c.peer.configure(t, "link set lo up", "address add 192.0.2.1/32 dev lo")
+	c.peer.checkLink(t)
+}
+
+// TestOtherNetwork: the floating IP is outside of the networks of the node, and its resource names the interface.
+func TestOtherNetwork(t *testing.T) {
+	c := newTestCluster(t, "192.0.2.1/24", "198.51.100.2/24")
+	c.peer.nic = "eth0"
 	c.peer.checkLink(t)
 }
