@@ -25,6 +25,8 @@ const (
 	roundAfter    = 5000
 	// roundPause is the shortest time between two rounds, for each connection of the first. It limits their share of the CPU.
 	roundPause = 100 * time.Microsecond
+	// resetTime is how long a new holder ends no round, so that announce finds the clients of the last one in the list.
+	resetTime = 30 * time.Second
 	// maxRecords is the number of connections in one message.
 	maxRecords = 1000
 	// groupTimeout is longer than a change of Corosync's membership.
@@ -46,6 +48,8 @@ type member struct {
 	hasNewMembers bool
 	sinceRound    int // the number of new connections
 	nextRound     time.Time
+	wasHolder     bool      // in the last round
+	keepUntil     time.Time // no round ends before
 }
 
 // runGroup takes part in the group of the floating IP, until ctx ends or Corosync fails.
@@ -132,11 +136,16 @@ func (m *member) apply(e corosync.GroupEvent) {
 
 // sendRound sends the hardware address of this node. If the node has the floating IP, it also sends all connections.
 func (m *member) sendRound(ctx context.Context) error {
+	hasNewMembers := m.hasNewMembers
 	m.hasNewMembers, m.sinceRound = false, 0
 	link, isHolder, err := findLink(m.ip, m.nic)
 	if err != nil {
 		return err
 	}
+	if !m.wasHolder || hasNewMembers { // the floating IP can also leave and return between two rounds
+		m.keepUntil = time.Now().Add(m.resetTime)
+	}
+	m.wasHolder = isHolder
 	m.setLink(link)
 	if err := m.send(ctx, peerMessage, link.HardwareAddr); err != nil || !isHolder {
 		return err
@@ -146,7 +155,7 @@ func (m *member) sendRound(ctx context.Context) error {
 		return err
 	}
 	m.nextRound = time.Now().Add(max(time.Second, time.Duration(len(open))*roundPause))
-	if err := m.sendConnections(ctx, open); err != nil {
+	if err := m.sendConnections(ctx, open); err != nil || time.Now().Before(m.keepUntil) {
 		return err
 	}
 	return m.send(ctx, roundEndMessage, nil)

@@ -59,6 +59,8 @@ type address struct {
 	nic    string
 	opened chan clients.Connection // to this node, and not yet sent to the group
 
+	resetTime time.Duration // tests shorten it
+
 	mu       sync.Mutex
 	list     clients.List
 	link     net.Interface              // for the floating IP
@@ -68,7 +70,7 @@ type address struct {
 
 func newAddress(list clients.List) *address {
 	// If opened overflows, more than roundAfter connections are new, and the next round has the dropped ones.
-	return &address{ip: list.IP, list: list, opened: make(chan clients.Connection, 2*roundAfter), peers: map[hardwareAddr]time.Time{}}
+	return &address{ip: list.IP, list: list, resetTime: resetTime, opened: make(chan clients.Connection, 2*roundAfter), peers: map[hardwareAddr]time.Time{}}
 }
 
 // repeat runs a part again after each failure, until ctx ends.

@@ -228,6 +228,7 @@ func TestShortConnections(t *testing.T) {
 	c := newTestCluster(t, "192.0.2.1/24", "192.0.2.2/24")
 	open, _ := c.connect(t)
 	closed, end := c.connect(t)
+	c.holder.resetTime = 0
 	c.join(t, c.holder)
 	c.join(t, c.peer)
 	waitFor(t, "the connections", func() bool { return c.peer.has(open) && c.peer.has(closed) })
@@ -244,17 +245,34 @@ func TestShortConnections(t *testing.T) {
 	}
 }
 
+// sendRounds lets a node send three rounds, as the only member of the group.
+func (c *testCluster) sendRounds(t *testing.T, n testNode) {
+	own := make(chan corosync.GroupEvent, 10)
+	c.members = append(c.members, own)
+	m := &member{address: n.address, group: testMember{testGroup: &c.testGroup}, events: own}
+	for range 3 {
+		must(t, n.run(func() error { return m.sendRound(t.Context()) }))
+	}
+}
+
+// TestNewHolder: the first rounds of a holder keep the clients of the last one.
+func TestNewHolder(t *testing.T) {
+	c := newTestCluster(t, "192.0.2.1/24", "192.0.2.2/24")
+	lost := clients.Connection{Server: c.server, Client: netip.MustParseAddrPort("192.0.2.3:40000")}
+	c.holder.add(lost.Append(nil), true)
+	c.sendRounds(t, c.holder)
+	if !c.holder.has(lost) {
+		t.Error("the new holder has removed a client of the last one from the list")
+	}
+}
+
 // TestWithoutHolder: the list stays while no node has the floating IP.
 func TestWithoutHolder(t *testing.T) {
 	c := newTestCluster(t, "192.0.2.1/24", "192.0.2.2/24")
 	lost, _ := c.connect(t)
 	c.peer.add(lost.Append(nil), true)
-	own := make(chan corosync.GroupEvent, 10)
-	c.members = append(c.members, own)
-	m := &member{address: c.peer.address, group: testMember{testGroup: &c.testGroup}, events: own}
-	for range 3 {
-		must(t, c.peer.run(func() error { return m.sendRound(t.Context()) }))
-	}
+	c.peer.resetTime = 0
+	c.sendRounds(t, c.peer)
 	if !c.peer.has(lost) {
 		t.Error("a node without the floating IP has removed a connection from the list")
 	}
