@@ -135,6 +135,7 @@ func (m *member) apply(e corosync.GroupEvent) {
 }
 
 // sendRound sends the hardware address of this node. If the node has the floating IP, it also sends all connections.
+// Otherwise it sends its list to new members: one of them may be the next holder.
 func (m *member) sendRound(ctx context.Context) error {
 	hasNewMembers := m.hasNewMembers
 	m.hasNewMembers, m.sinceRound = false, 0
@@ -147,8 +148,14 @@ func (m *member) sendRound(ctx context.Context) error {
 	}
 	m.wasHolder = isHolder
 	m.setLink(link)
-	if err := m.send(ctx, peerMessage, link.HardwareAddr); err != nil || !isHolder {
+	if err := m.send(ctx, peerMessage, link.HardwareAddr); err != nil || !isHolder && !hasNewMembers {
 		return err
+	}
+	if !isHolder {
+		listed, err := m.list.Read()
+		m.report(err)
+		slices.Reverse(listed) // the youngest is added last
+		return m.sendConnections(ctx, listed)
 	}
 	open, err := clients.Open(m.ip)
 	if err != nil {

@@ -302,3 +302,18 @@ func TestOtherNetwork(t *testing.T) {
 	c.peer.nic = "eth0"
 	c.peer.checkLink(t)
 }
+
+// TestRebootedNode: while no node has the floating IP, a node without a list gets that of a survivor, in the same order.
+func TestRebootedNode(t *testing.T) {
+	c := newTestCluster(t, "192.0.2.1/24", "192.0.2.2/24")
+	old, _ := c.connect(t)
+	young, _ := c.connect(t)
+	c.holder.configure(t, "address del 192.0.2.1/24 dev eth0")
+	c.peer.add(young.Append(old.Append(nil)), true)
+	c.join(t, c.peer)
+	c.join(t, c.holder)
+	waitFor(t, "the list of the survivor", func() bool {
+		list, _ := c.holder.list.Read()
+		return slices.Equal(list, []clients.Connection{young, old})
+	})
+}
