@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"holdfast/tests/chaos/result"
+	"holdfast/tests/chaos/timeline"
 )
 
 // Operation is a write of the counter, a read of the counter, or a turn with the lock.
@@ -25,7 +26,8 @@ type Operation struct {
 // History has the operations of package application, in any order.
 type History struct {
 	Writes, Reads, Turns []Operation
-	Interval             time.Duration // between two reads of a client
+	Interval             time.Duration  // between two reads of a client
+	Views                timeline.Nodes // empty if the nodes were not observed
 }
 
 const (
@@ -41,7 +43,7 @@ func CheckApplication(h History, injected time.Duration) (result.Application, []
 	writes, reads, turns := effective(h.Writes), effective(h.Reads), effective(h.Turns)
 	counts := result.Application{Writes: len(writes), Reads: len(reads), Turns: len(turns)}
 	var old, late []finding
-	old, counts.WakingReads = findOldReads(reads, writes, wakeUps(slices.Concat(writes, reads, turns), h.Interval))
+	old, counts.WakingReads = findOldReads(reads, writes, wakeUps(slices.Concat(writes, reads, turns), h.Interval), &h.Views)
 	late, counts.LateWrites = findLateWrites(writes)
 	return counts, slices.Concat(
 		summarize(OldRead, "reads", old, injected),
@@ -88,8 +90,9 @@ func summarize(kind, plural string, all []finding, injected time.Duration) []res
 
 // findOldReads returns the reads that lack a write that was acknowledged before they started. It only counts those of a
 // paused holder: the node returned its own last write, and woke up after the missing write, shortly before the answer.
-// A node that lags returns the write of another node. wakes is the result of wakeUps.
-func findOldReads(reads, writes []Operation, wakes map[string][]time.Duration) (old []finding, waking int) {
+// A node that lags returns the write of another node. A node that was in the view of the new holder, at that write or when it
+// answered again, was silent only because it did not have the floating IP. wakes is the result of wakeUps.
+func findOldReads(reads, writes []Operation, wakes map[string][]time.Duration, views *timeline.Nodes) (old []finding, waking int) {
 	writers := map[uint64]string{}
 	var rising []Operation // acknowledged writes, sorted by Done and by Value
 	for _, w := range writes {
@@ -106,7 +109,8 @@ func findOldReads(reads, writes []Operation, wakes map[string][]time.Duration) (
 		missed := rising[next]
 		writer, isKnown := writers[r.Value]
 		isWaking := slices.ContainsFunc(wakes[r.Node], func(at time.Duration) bool {
-			return at > missed.Done && at <= r.Done && r.Done-at <= wakingTime
+			return at > missed.Done && at <= r.Done && r.Done-at <= wakingTime &&
+				!wasMember(r.Node, views.Stays(missed.Node), missed.Done) && !wasMember(r.Node, views.Stays(missed.Node), at)
 		})
 		if isWaking && missed.Node != r.Node && (writer == r.Node || !isKnown) {
 			waking++
@@ -116,6 +120,14 @@ func findOldReads(reads, writes []Operation, wakes map[string][]time.Duration) (
 			r.Node, r.Value, missed.Node, missed.Value, (r.Started - missed.Done).Round(100*time.Microsecond))})
 	}
 	return old, waking
+}
+
+// wasMember reports whether the stays of another node show that node was in the primary component at a time. Samples can
+// be late, so the stay must also cover minPause before and after it.
+func wasMember(node string, stays []timeline.NodeStay, at time.Duration) bool {
+	return slices.ContainsFunc(stays, func(s timeline.NodeStay) bool {
+		return s.Primary && slices.Contains(s.Members, node) && s.From <= at-minPause && s.To >= at+minPause
+	})
 }
 
 // wakeUps returns, for each node, the times of its first answers after a pause. interval is the usual time between two

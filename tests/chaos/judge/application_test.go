@@ -9,6 +9,7 @@ import (
 
 	"holdfast/tests/chaos/judge"
 	"holdfast/tests/chaos/result"
+	"holdfast/tests/chaos/timeline"
 )
 
 type operations = []judge.Operation
@@ -91,6 +92,31 @@ func TestApplication(t *testing.T) {
 				slices.Reverse(test.reads)
 			}
 		})
+	}
+}
+
+// TestWakingNeedsExclusion: db2 takes over at 1 s, and db1 answers an old read at 3 s.
+func TestWakingNeedsExclusion(t *testing.T) {
+	for name, test := range map[string]struct {
+		from, to time.Duration // db2's view lacks db1
+		waking   int
+	}{
+		"db1 is paused as the holder":       {900, 3100, 1},
+		"the floating IP moves and returns": {},
+		"db1 is paused after a move":        {1500, 3100, 0},
+		"db1 has joined again":              {900, 2000, 0},
+	} {
+		h := judge.History{Writes: operations{answered("db1", 0, 1), answered("db2", 1000, 2)}, Reads: readsOf("db1", 3000, 3000, 1), Interval: 50 * ms}
+		for at := time.Duration(0); at < 5000; at += 50 {
+			view := timeline.NodeView{Primary: true, Members: []string{"db1", "db2", "db3"}}
+			if at >= test.from && at < test.to {
+				view.Members = view.Members[1:]
+			}
+			h.Views.AddSample("db2", at*ms, view)
+		}
+		if counts, violations := judge.CheckApplication(h, 0); counts.WakingReads != test.waking || len(violations) != 1-test.waking {
+			t.Errorf("%s: got %v and %+v, want %d waking reads", name, violations, counts, test.waking)
+		}
 	}
 }
 
