@@ -234,15 +234,6 @@ func (n *testNode) run(t *testing.T, want ocf.Code, action string, params ...str
 	return output
 }
 
-// move moves the floating IP between two nodes, as Pacemaker does.
-func (c *testCluster) move(t *testing.T, from, to *testNode, params ...string) {
-	t.Helper()
-	from.run(t, ocf.Success, "stop", params...)
-	to.run(t, ocf.Success, "start", params...)
-	from.run(t, ocf.NotRunning, "probe", params...)
-	to.run(t, ocf.Success, "probe", params...)
-}
-
 // configuration returns the addresses, routes and firewall rules of the node, which a drain changes.
 func (n *testNode) configuration(t *testing.T) string {
 	t.Helper()

@@ -5,7 +5,7 @@ import (
 	"context"
 	"fmt"
 	"net/netip"
-	"os/exec"
+	"os/exec" //nolint:depguard // nft is the only supported way to change rules
 	"strings"
 	"time"
 

@@ -79,7 +79,7 @@ func readConfiguration(d *cib.Document) floating.Configuration {
 
 // changeable returns the floating IPs whose actions this service can run.
 func (p placement) changeable() []floating.Resource {
-	return slices.DeleteFunc(slices.Clone(p.Configuration.Resources), func(r floating.Resource) bool { return r.Problem != nil })
+	return slices.DeleteFunc(slices.Clone(p.Resources), func(r floating.Resource) bool { return r.Problem != nil })
 }
 
 // early returns the floating IPs that have an early takeover.

@@ -124,7 +124,7 @@ func (s *service) applyPlacement(ctx context.Context, p placement) {
 		markFollowing(p.Configuration)
 	}
 	s.placement, s.changed = p, time.Now()
-	s.shareClients(ctx, p.Configuration.Resources)
+	s.shareClients(ctx, p.Resources)
 	s.sessions.configuration.Store(&p.Configuration)
 	if s.staleSince.IsZero() {
 		s.staleSince = s.changed
