@@ -15,9 +15,10 @@ import (
 
 // The kernel's TCP states (linux/tcp_states.h) of sockets without a connected client.
 const (
-	tcpFinWait2 = 5
-	tcpTimeWait = 6
-	tcpListen   = 10
+	tcpFinWait2  = 5
+	tcpTimeWait  = 6
+	tcpCloseWait = 8
+	tcpListen    = 10
 )
 
 // sockets returns the TCP sockets that have ip as their own address, but not those that listen or are in the
@@ -42,12 +43,12 @@ func sockets(ip netip.Addr) ([]*netlink.Socket, error) {
 	return found, nil
 }
 
-// Connections returns the TCP connections of ip on this node that the server has not closed.
+// Connections returns the TCP connections of ip on this node that neither side has closed.
 func (netlinkKernel) Connections(ip netip.Addr) ([]connection, error) {
 	all, err := sockets(ip)
 	var open []connection
 	for _, s := range all {
-		if s.State != tcpFinWait2 {
+		if s.State != tcpFinWait2 && s.State != tcpCloseWait {
 			open = append(open, connectionOf(s))
 		}
 	}

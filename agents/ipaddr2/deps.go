@@ -48,7 +48,7 @@ type kernel interface {
 	// EndConnections ends those TCP connections of the address on this node for which isSelected returns
 	// true, and returns them. The clients get no reset if the node does not have the address any more.
 	EndConnections(ip netip.Addr, isSelected func(connection) bool) ([]connection, error)
-	// Connections returns the TCP connections of the address on this node that the server has not closed.
+	// Connections returns the TCP connections of the address on this node that neither side has closed.
 	Connections(ip netip.Addr) ([]connection, error)
 	// RefuseConnections refuses new TCP connections to the address for at most lifetime. Meanwhile, the
 	// IPv4 clients of ended connections get no reset.

@@ -28,7 +28,7 @@ func (a *agent) endSessions(ctx context.Context, req *ocf.Request, ended []conne
 		}
 	}
 	if err != nil && !admission.IsAbsent(err) {
-		req.Log.Warn("could not end the sessions of the floating IP yet", "error", err)
+		req.Log.Warn("could not confirm the end of all sessions of the floating IP", "error", err)
 	}
 }
 

@@ -98,14 +98,15 @@ func (p placement) isSettled() bool {
 	return p.isCurrent() && p.Cluster.DC != "" && !slices.ContainsFunc(p.NodeStates, isJoining)
 }
 
-// holder returns the online node on which the last action of a resource, apart from recurring monitors, is a start or a
-// probe that has found it. If there are several, it prefers another node than this one, so that a lease ends.
+// holder returns the online node on which the last action of a resource, apart from recurring monitors, is a start, a
+// stop that still runs, or a probe that has found it. Of several, it prefers another node than this one, so that a lease ends.
 func (p placement) holder(resource string) decide.Holder {
 	var holder decide.Holder
 	for _, o := range p.Operations {
-		isActive := o.Action == "start" || o.Probe() && !o.Pending() && o.RC == 0
+		isStopping := o.Action == "stop" && o.Pending()
+		isActive := o.Action == "start" || isStopping || o.Probe() && !o.Pending() && o.RC == 0
 		if o.Entry == resource+"_last_0" && isActive && p.IsOnline(o.Node) && (holder.Node == "" || holder.Node == p.Own) {
-			holder = decide.Holder{Node: o.Node, Server: p.Values(floating.MemberAttribute)[o.Node], Start: o.Transition.String()}
+			holder = decide.Holder{Node: o.Node, Server: p.Values(floating.MemberAttribute)[o.Node], Start: o.Transition.String(), IsStopping: isStopping}
 		}
 	}
 	return holder

@@ -63,6 +63,7 @@ func TestHolder(t *testing.T) {
 		{"earlier release", []string{nodeState("db2", "online", "", "start 0")}, decide.Holder{Node: "db2"}},
 		{"not found by a probe", []string{nodeState("db2", "online", member, "monitor 7")}, decide.Holder{}},
 		{"stopped", []string{nodeState("db2", "online", member, "stop 0")}, decide.Holder{}},
+		{"being stopped", []string{strings.Replace(nodeState("db2", "online", member, "stop 193"), `op-status="0"`, `op-status="-1"`, 1)}, decide.Holder{Node: "db2", Server: "server2"}},
 		{"lost node", []string{nodeState("db2", "offline", member, "start 0")}, decide.Holder{}},
 		{"here and elsewhere", []string{nodeState("db1", "online", "", "start 0"), nodeState("db2", "online", "", "start 0")}, decide.Holder{Node: "db2"}},
 	} {

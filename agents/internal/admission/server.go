@@ -111,7 +111,7 @@ func (s Server) Open(ctx context.Context) (*Conn, error) {
 	}
 	// With wsrep_on, a non-primary server refuses KILL.
 	if _, err := conn.Query("SET SESSION wsrep_sync_wait=0, wsrep_on=OFF, max_statement_time=0, autocommit=1"); err != nil {
-		return nil, errors.Join(err, conn.Close())
+		return nil, errors.Join(fmt.Errorf("prepare the session: %w", err), conn.Close())
 	}
 	return &Conn{conn, s}, nil
 }

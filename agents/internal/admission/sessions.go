@@ -27,7 +27,7 @@ func (s Server) IsFormerWriter() bool {
 // address, and each of these sessions would go on reading without a wait. If new sessions must wait, call
 // [Conn.SetWaits] first. The caller must have the lock.
 func (c *Conn) EndWriterSessions(ctx context.Context) error {
-	killed, err := c.kill(func(netip.AddrPort) bool { return true })
+	killed, err := c.kill(ctx, func(netip.AddrPort) bool { return true })
 	if err != nil {
 		return err
 	}
@@ -36,7 +36,7 @@ func (c *Conn) EndWriterSessions(ctx context.Context) error {
 
 // EndSessions ends the sessions of the selected TCP clients. It returns when none of them can begin a commit.
 func (c *Conn) EndSessions(ctx context.Context, isSelected func(client netip.AddrPort) bool) error {
-	killed, err := c.kill(isSelected)
+	killed, err := c.kill(ctx, isSelected)
 	if err != nil {
 		return err
 	}
@@ -46,29 +46,55 @@ func (c *Conn) EndSessions(ctx context.Context, isSelected func(client netip.Add
 // The columns of SHOW PROCESSLIST.
 const idColumn, hostColumn, commandColumn, stateColumn = 0, 2, 4, 6
 
-// kill kills the sessions of the selected clients, and returns their IDs. The end of its connection would not stop a
-// statement. A replica that only reads the binary log keeps its session.
-func (c *Conn) kill(isSelected func(client netip.AddrPort) bool) (killed map[string]bool, err error) {
+// kill kills the sessions of the selected clients, and returns by their IDs whether the server has confirmed it. The end
+// of its connection would not stop a statement. A replica that only reads the binary log keeps its session.
+func (c *Conn) kill(ctx context.Context, isSelected func(client netip.AddrPort) bool) (killed map[string]bool, err error) {
 	rows, err := c.Query("SHOW PROCESSLIST")
 	if err != nil {
 		return nil, fmt.Errorf("list the sessions: %w", err)
 	}
+	// A commit can block its KILL for as long as a disk stalls, so all other sessions come first.
+	isOther := func(row []string) bool { return !isCommitting(row) }
+	rows = append(slices.DeleteFunc(slices.Clone(rows), isCommitting), slices.DeleteFunc(rows, isOther)...)
 	killed = map[string]bool{}
 	for _, row := range rows {
 		client, isTCP := ParseClient(row[hostColumn])
 		if !isTCP || row[commandColumn] == "Binlog Dump" || !isSelected(client) {
 			continue
 		}
-		// The server refuses if the session has ended, or runs a schema change that Galera has already replicated.
-		_, err := c.Query("KILL CONNECTION " + row[idColumn])
-		if err != nil && !IsRefusal(err) {
-			return nil, fmt.Errorf("kill the session %s: %w", row[idColumn], err)
-		}
+		isConfirmed, err := c.killOne(ctx, row)
 		if err == nil {
-			killed[row[idColumn]] = true
+			killed[row[idColumn]] = isConfirmed
+		} else if !IsRefusal(err) { // the session has ended, or runs a schema change that Galera has already replicated
+			return nil, fmt.Errorf("kill the session %s: %w", row[idColumn], err)
 		}
 	}
 	return killed, nil
+}
+
+func isCommitting(row []string) bool { return strings.EqualFold(row[stateColumn], "commit") }
+
+// killPatience is how long killOne waits for the server. KILL marks the session at once, but then tries for up to two seconds
+// to wake it (THD::abort_current_cond_wait). Meanwhile, all other sessions could commit.
+const killPatience = 5 * time.Millisecond
+
+// killOne kills a session. If the server is slow to confirm it, c goes on with a new connection.
+func (c *Conn) killOne(ctx context.Context, row []string) (isConfirmed bool, err error) {
+	if err := c.Begin("KILL CONNECTION " + row[idColumn]); err != nil {
+		return false, err
+	}
+	if !isCommitting(row) && !c.HasResult(ctx, killPatience) {
+		if next, err := c.server.Open(ctx); err == nil {
+			c.Close()
+			c.Conn = next.Conn
+			return false, nil
+		}
+	}
+	if isCommitting(row) && !c.HasResult(ctx, stallPatience) {
+		return false, errors.New("its commit does not end")
+	}
+	_, err = c.Result()
+	return err == nil, err
 }
 
 // sendTime is how long a session may need from the beginning of its commit until it is in Galera's send queue.
@@ -76,26 +102,46 @@ const sendTime = 20 * time.Millisecond
 
 // awaitCommits waits for the killed sessions whose commit Galera has not ordered yet; it lets them finish. A commit that is
 // ordered needs no wait, also if it waits for a stalled disk: the next holder applies it before it admits clients.
+// The deadline of the connection ends the wait.
 func (c *Conn) awaitCommits(ctx context.Context, killed map[string]bool) error {
 	mayCommit := func(row []string) bool {
-		return killed[row[idColumn]] && (row[commandColumn] != "Killed" || strings.EqualFold(row[stateColumn], "commit"))
+		_, isKilled := killed[row[idColumn]]
+		return isKilled && (row[commandColumn] != "Killed" || isCommitting(row))
+	}
+	// A session is busy while KILL has its locks, which a commit needs too.
+	isUnmarked := func(row []string) bool {
+		return mayCommit(row) && !killed[row[idColumn]] && row[commandColumn] != "Busy" && !isCommitting(row)
 	}
 	for begin := time.Now(); len(killed) > 0; time.Sleep(2 * time.Millisecond) {
 		rows, err := c.Query("SHOW PROCESSLIST")
-		if err != nil || !slices.ContainsFunc(rows, mayCommit) {
-			return err
+		if err != nil {
+			return fmt.Errorf("wait for the killed sessions: %w", err)
 		}
-		if time.Since(begin) < sendTime {
+		if !slices.ContainsFunc(rows, mayCommit) {
+			break
+		}
+		if time.Since(begin) < sendTime || slices.ContainsFunc(rows, isUnmarked) {
 			continue
 		}
-		if queue, err := c.Value("SHOW GLOBAL STATUS LIKE 'wsrep_local_send_queue'"); err != nil || queue == "0" {
+		if isEmpty, err := c.isSendQueueEmpty(ctx); err != nil || isEmpty {
 			return err
-		}
-		if ctx.Err() != nil {
-			return errors.New("commits of killed sessions still wait for flow control")
 		}
 	}
 	return nil
+}
+
+// stallPatience limits the wait for a statement that a stalled disk blocks: SHOW STATUS, and the KILL of a commit.
+const stallPatience = 50 * time.Millisecond
+
+func (c *Conn) isSendQueueEmpty(ctx context.Context) (bool, error) {
+	if err := c.Begin("SHOW GLOBAL STATUS LIKE 'wsrep_local_send_queue'"); err != nil {
+		return false, err
+	}
+	if !c.HasResult(ctx, stallPatience) {
+		return false, errors.New("the sessions are killed, but the server does not report whether their commits are replicated")
+	}
+	rows, err := c.Result()
+	return len(rows) == 0 || rows[0][1] == "0", err
 }
 
 // ParseClient parses the column Host of SHOW PROCESSLIST. The result has only the port if the server shows a host name.

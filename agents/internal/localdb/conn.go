@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"os"
 	"os/user"
 	"slices"
 	"strconv"
@@ -101,10 +102,29 @@ func (c *Conn) logIn(name string) error {
 
 // Query runs one statement and returns its rows, if it has any. NULL becomes "". A row must be shorter than 16 MiB.
 func (c *Conn) Query(statement string) ([][]string, error) {
-	c.sequence = 0
-	if err := c.send(append([]byte{commandQuery}, statement...)); err != nil {
+	if err := c.Begin(statement); err != nil {
 		return nil, err
 	}
+	return c.Result()
+}
+
+// Begin sends a statement. The server also runs it if the session is closed before [Conn.Result].
+func (c *Conn) Begin(statement string) error {
+	c.sequence = 0
+	return c.send(append([]byte{commandQuery}, statement...))
+}
+
+// HasResult reports whether the server answers [Conn.Begin] within wait. The deadline of ctx then limits the session again.
+func (c *Conn) HasResult(ctx context.Context, wait time.Duration) bool {
+	deadline, _ := ctx.Deadline()
+	_ = c.conn.SetReadDeadline(time.Now().Add(wait)) // fails only for a closed connection, like Result
+	_, err := c.reader.Peek(1)
+	_ = c.conn.SetReadDeadline(deadline) // likewise
+	return !errors.Is(err, os.ErrDeadlineExceeded)
+}
+
+// Result returns the result of [Conn.Begin], like [Conn.Query].
+func (c *Conn) Result() ([][]string, error) {
 	if first, err := c.receive(); err != nil || first[0] == replyOK {
 		return nil, err
 	}

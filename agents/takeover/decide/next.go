@@ -25,11 +25,13 @@ const (
 	Unmanaged                 // Pacemaker would not move it, as in maintenance mode
 )
 
-// Holder is the node on which Pacemaker runs or starts a resource. The zero value stands for none.
+// Holder is the node on which Pacemaker runs, starts or stops a resource. The zero value stands for none.
 type Holder struct {
 	Node   string
 	Server string // the name of its server in Galera's views; "" if the node takes no part in early takeovers
 	Start  string // differs for each start of the resource
+	// IsStopping is true while its stop runs, which waits for a server that hangs.
+	IsStopping bool
 }
 
 // The scores that a node publishes for the location rule of a resource.
@@ -158,7 +160,7 @@ func (o Observation) takesLease() bool {
 // keepsLease reports whether Pacemaker has not decided against this node yet. A holder that has rejoined does not
 // have the address, unless Pacemaker has started the resource there again.
 func (o Observation) keepsLease(m Memory) bool {
-	isStartedElsewhere := o.Holder.Node != "" && o.Holder.Node != o.Node && o.Holder.Start != m.Replaced && !o.isHolderExcluded()
+	isStartedElsewhere := o.Holder.Node != "" && !o.Holder.IsStopping && o.Holder.Node != o.Node && o.Holder.Start != m.Replaced && !o.isHolderExcluded()
 	return o.canServe() && o.Forecast != Elsewhere && !isStartedElsewhere
 }
 

@@ -125,3 +125,18 @@ func TestWithoutCurrentCIB(t *testing.T) {
 		t.Errorf("a non-primary holder whose Corosync was killed: %q, want %q", got, Release)
 	}
 }
+
+// The stop of an address waits for a server that hangs, and the clients must not.
+func TestHolderThatStops(t *testing.T) {
+	o := Observation{
+		Node: "db2", Server: Server{State: Primary, Name: "db2", Members: []string{"db2", "db3"}}, IsCurrent: true,
+		Holder: Holder{Node: "db1", Server: "db1", Start: "stop", IsStopping: true}, Forecast: Here, Scores: map[string]int{"db2": ReadyScore},
+	}
+	if got, _ := Next(o, Memory{}); got != Lease {
+		t.Errorf("after the exclusion of the holder: %q, want %q", got, Lease)
+	}
+	o.Address, o.Server.Members = Leased, []string{"db1", "db2", "db3"}
+	if got, _ := Next(o, Memory{Replaced: "start"}); got != Lease {
+		t.Errorf("after the holder has rejoined: %q, want that the lease goes on", got)
+	}
+}
