@@ -25,7 +25,8 @@ type floatingIP struct {
 	// added is closed when the last action that adds the address has ended; nil before the first. That action waits for the
 	// server, so the event loop must go on: the server may wait for it with the next view.
 	added      chan struct{}
-	wasRunning bool // Pacemaker ran the resource here when this node was last in contact with the others
+	replaced   time.Time // when a successor last announced that it takes the address from this node
+	wasRunning bool      // Pacemaker ran the resource here when this node was last in contact with the others
 }
 
 // isAdding reports whether an action still adds the address.
@@ -47,6 +48,9 @@ func (f *floatingIP) awaitAdded() {
 
 // renewalInterval is the shortest time between two renewals of a lease.
 const renewalInterval = tick / 2
+
+// replacedTime is how long an announced lease counts. By then, the server has found that it is excluded.
+const replacedTime = 2 * time.Second
 
 // answerTimeout is the time in which another machine with the address answers.
 const answerTimeout = 300 * time.Millisecond

@@ -54,7 +54,7 @@ type service struct {
 
 func newService(cluster *crm.Cluster) *service {
 	s := &service{
-		cluster: cluster, saved: loadState(), publisher: publisher{cluster: cluster}, clients: share.Service{Directory: lease.Directory},
+		cluster: cluster, saved: loadState(), publisher: publisher{cluster: cluster}, clients: share.Service{Directory: lease.Directory, Leases: make(chan share.Lease, maxViews)},
 		views: make(chan view, maxViews), placements: make(chan placement, 1), simulated: make(chan forecasts, 1),
 		silences: make(chan bool), database: &database{Server: admission.Server{Directory: lease.Directory}}, servers: lease.ReadServers(lease.Directory),
 	}
@@ -91,6 +91,12 @@ func (s *service) run(ctx context.Context) {
 		case s.isSilent = <-s.silences:
 			if s.isSilent {
 				log.Print("Corosync does not answer; this node takes no floating IP, and keeps one only while clients can commit")
+			}
+		case l := <-s.clients.Leases:
+			for _, f := range s.addresses {
+				if f.IP == l.IP && l.Holder == s.placement.Own && isEarly(f.Resource) {
+					f.replaced = time.Now()
+				}
 			}
 		case <-timer.C:
 		}
@@ -159,6 +165,9 @@ func (s *service) step(ctx context.Context, gate io.Closer) {
 	s.hasSkipped = len(decisions) < len(s.addresses)
 	var removals sync.WaitGroup
 	for f, d := range decisions {
+		if d.action == decide.Lease && d.Address != decide.Leased {
+			s.clients.AnnounceLease(share.Lease{IP: f.IP, Holder: d.Holder.Node})
+		}
 		if !d.action.Adds() {
 			removals.Go(func() { f.act(ctx, d) })
 		}
@@ -190,7 +199,8 @@ func (s *service) observe() map[*floatingIP]decide.Observation {
 	for _, f := range s.addresses {
 		o := decide.Observation{
 			Node: p.Own, Server: s.saved.Server, IsLate: viewErr == nil && s.saved.Server.IsLate(view.Members), HasLeft: s.saved.KeepOut.HasLeft,
-			IsCurrent: p.isCurrent(), IsMaintenance: p.Maintenance(p.Own), IsRunning: slices.Contains(p.Running(f.ID), p.Own),
+			IsReplaced: time.Since(f.replaced) < replacedTime,
+			IsCurrent:  p.isCurrent(), IsMaintenance: p.Maintenance(p.Own), IsRunning: slices.Contains(p.Running(f.ID), p.Own),
 			Holder: p.holder(f.ID), Forecast: s.forecasts.of(f.ID, p), Scores: p.Scores(f.ID),
 		}
 		if viewErr != nil && o.Server.State == decide.Primary { // as with pc.recovery=no; nothing proves a view

@@ -49,7 +49,10 @@ type Observation struct {
 	Server  Server
 	IsLate  bool // see [Server.IsLate]
 	HasLeft bool // see [KeepOut]
-	Address Address
+	// IsReplaced is true for a moment after the successor has announced its lease. A server that still receives packets
+	// finds some tenths of a second later that it is excluded, and would answer reads until then.
+	IsReplaced bool
+	Address    Address
 	// IsCurrent is false if this node has no quorum, no Corosync or no Pacemaker. The following fields are then the last known ones.
 	IsCurrent     bool
 	IsMaintenance bool
@@ -121,7 +124,7 @@ func Next(o Observation, m Memory) (Action, Memory) {
 // maintenance mode, Pacemaker may be stopped, and then nothing would add the address again.
 func (o Observation) isReplaceable() bool {
 	isOutside := (o.Server.State == NonPrimary || o.Server.State == Ended) && o.Server.Name != ""
-	return o.HasLeft || isOutside && (o.highestOtherScore() > 0 || !o.IsMaintenance)
+	return o.HasLeft || o.IsReplaced || isOutside && (o.highestOtherScore() > 0 || !o.IsMaintenance)
 }
 
 // afterRelease decides for a holder that has given the address up. It adds the address again only if no other node can
@@ -129,7 +132,7 @@ func (o Observation) isReplaceable() bool {
 func (o Observation) afterRelease(m Memory) Action {
 	other := o.highestOtherScore()
 	switch {
-	case o.Server.State == NonPrimary || o.HasLeft:
+	case o.Server.State == NonPrimary || o.HasLeft || o.IsReplaced:
 		return Wait
 	case !o.canServe() || o.IsLate || o.Holder.Node != o.Node || other >= LeaseScore:
 		return None

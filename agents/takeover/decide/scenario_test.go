@@ -140,3 +140,18 @@ func TestHolderThatStops(t *testing.T) {
 		t.Errorf("after the holder has rejoined: %q, want that the lease goes on", got)
 	}
 }
+
+// A holder that can receive but not send is the last to find that it is excluded.
+func TestAnnouncedLease(t *testing.T) {
+	o := Observation{Node: "db1", Server: Server{State: Primary, Name: "db1"}, IsCurrent: true, Holder: Holder{Node: "db1"}}
+	for _, step := range []struct {
+		address    Address
+		isReplaced bool
+		want       Action
+	}{{Started, true, Release}, {Released, true, Wait}, {Released, false, Restore}} { // the last one after a false frame
+		o.Address, o.IsReplaced = step.address, step.isReplaced
+		if got, _ := Next(o, Memory{}); got != step.want {
+			t.Errorf("%+v: got %q", step, got)
+		}
+	}
+}

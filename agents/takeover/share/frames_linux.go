@@ -83,9 +83,12 @@ func (a *address) runFrames(ctx context.Context) error {
 		return fmt.Errorf("receive frames: %w", err)
 	}
 	defer frames.Close()
+	a.mu.Lock()
+	a.frames = frames
+	a.mu.Unlock()
 	// A context for each read would cost a goroutine for each connection.
 	parts, ctx := errgroup.WithContext(ctx)
-	parts.Go(func() error { return a.sendFrames(requests, frames) })
+	parts.Go(func() error { return a.sendFrames(requests) })
 	parts.Go(func() error { return a.receiveFrames(frames) })
 	<-ctx.Done()
 	requests.Close()
@@ -94,8 +97,8 @@ func (a *address) runFrames(ctx context.Context) error {
 }
 
 // sendFrames sends a frame to each peer for each SYN, and passes the connection on to the group.
-func (a *address) sendFrames(requests, frames *socket.Conn) error {
-	header, buffer := a.ip.As16(), make([]byte, 128)
+func (a *address) sendFrames(requests *socket.Conn) error {
+	buffer := make([]byte, 128)
 	for {
 		n, from, err := requests.Recvfrom(context.Background(), buffer, 0)
 		if err != nil {
@@ -105,14 +108,7 @@ func (a *address) sendFrames(requests, frames *socket.Conn) error {
 		if !ok || c.Client.Addr() == a.ip { // such a client ends with this node
 			continue
 		}
-		a.mu.Lock()
-		link, peers := a.link.Index, slices.Collect(maps.Keys(a.peers))
-		a.mu.Unlock()
-		for _, peer := range peers {
-			to := &unix.SockaddrLinklayer{Protocol: frameProtocol(), Ifindex: link, Halen: uint8(len(peer))}
-			copy(to.Addr[:], peer[:])
-			_ = frames.Sendto(context.Background(), c.Append(header[:]), 0, to) // the group repeats it
-		}
+		a.sendFrame(c.Append(nil)) // the group repeats it
 		select {
 		case a.opened <- c:
 		default:
@@ -120,17 +116,38 @@ func (a *address) sendFrames(requests, frames *socket.Conn) error {
 	}
 }
 
-// receiveFrames adds the connection of each frame to the list.
-func (a *address) receiveFrames(frames *socket.Conn) error {
+// sendFrame sends a frame with the floating IP and this content to each peer. A frame can be lost, so it has no error.
+func (a *address) sendFrame(content []byte) {
+	a.mu.Lock()
+	frames, link, peers := a.frames, a.link.Index, slices.Collect(maps.Keys(a.peers))
+	a.mu.Unlock()
+	if frames == nil {
+		return
+	}
 	header := a.ip.As16()
-	buffer := make([]byte, len(header)+clients.RecordSize(a.ip)) // without the padding of Ethernet
+	for _, peer := range peers {
+		to := &unix.SockaddrLinklayer{Protocol: frameProtocol(), Ifindex: link, Halen: uint8(len(peer))}
+		copy(to.Addr[:], peer[:])
+		_ = frames.Sendto(context.Background(), slices.Concat(header[:], content), unix.MSG_DONTWAIT, to)
+	}
+}
+
+// receiveFrames adds the connection of each frame to the list, and passes leases on.
+func (a *address) receiveFrames(frames *socket.Conn) error {
+	header, size, buffer := a.ip.As16(), clients.RecordSize(a.ip), make([]byte, 128)
 	for {
 		n, err := frames.Read(buffer)
 		if err != nil {
 			return err
 		}
-		if record, ok := bytes.CutPrefix(buffer, header[:]); ok && n == len(buffer) {
-			a.add(record, false)
+		content, ok := bytes.CutPrefix(buffer[:n], header[:])
+		if holder, isLease := bytes.CutPrefix(content, make([]byte, size)); ok && isLease {
+			select {
+			case a.leases <- Lease{a.ip, string(bytes.TrimRight(holder, "\x00"))}: // Ethernet pads a short frame
+			default:
+			}
+		} else if ok && len(content) >= size {
+			a.add(content[:size], false)
 		}
 	}
 }

@@ -12,6 +12,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/mdlayher/socket"
+
 	"holdfast/agents/internal/clients"
 )
 
@@ -27,18 +29,22 @@ type FloatingIP struct {
 // Service shares the connections of several floating IPs.
 type Service struct {
 	Directory string // for the lists
+	// Leases receives what other nodes have passed to [Service.AnnounceLease]. It must have a buffer.
+	Leases    chan Lease
 	stop      map[FloatingIP]context.CancelFunc
+	addresses map[netip.Addr]*address
 }
 
 // SetAddresses shares the connections of exactly these floating IPs in the background, until ctx ends. It does not wait.
 func (s *Service) SetAddresses(ctx context.Context, ips []FloatingIP) {
 	if s.stop == nil {
-		s.stop = map[FloatingIP]context.CancelFunc{}
+		s.stop, s.addresses = map[FloatingIP]context.CancelFunc{}, map[netip.Addr]*address{}
 	}
 	for ip, stop := range s.stop {
 		if !slices.Contains(ips, ip) {
 			stop()
 			delete(s.stop, ip)
+			delete(s.addresses, ip.IP)
 		}
 	}
 	for _, ip := range ips {
@@ -46,7 +52,7 @@ func (s *Service) SetAddresses(ctx context.Context, ips []FloatingIP) {
 			var running context.Context
 			running, s.stop[ip] = context.WithCancel(ctx)
 			a := newAddress(clients.List{Directory: s.Directory, IP: ip.IP})
-			a.nic = ip.NIC
+			a.nic, a.leases, s.addresses[ip.IP] = ip.NIC, s.Leases, a
 			go a.repeat(running, a.runFrames)
 			go a.repeat(running, a.runGroup)
 		}
@@ -59,11 +65,14 @@ type address struct {
 	nic    string
 	opened chan clients.Connection // to this node, and not yet sent to the group
 
+	leases chan<- Lease
+
 	resetTime time.Duration // tests shorten it
 
 	mu       sync.Mutex
 	list     clients.List
 	link     net.Interface              // for the floating IP
+	frames   *socket.Conn               // nil until runFrames has opened it
 	peers    map[hardwareAddr]time.Time // with the time of their last message
 	reported time.Time                  // when report last logged
 }

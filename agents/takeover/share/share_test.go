@@ -188,9 +188,11 @@ func forBothFamilies(t *testing.T, test func(*testing.T, *testCluster)) {
 	t.Run("IPv6", func(t *testing.T) { test(t, newTestCluster(t, "2001:db8::1/64", "2001:db8::2/64")) })
 }
 
-// TestWithoutGroup: the peer learns a new connection while Corosync delivers nothing.
+// TestWithoutGroup: the peer learns a new connection, and a lease, while Corosync delivers nothing.
 func TestWithoutGroup(t *testing.T) {
 	forBothFamilies(t, func(t *testing.T, c *testCluster) {
+		leases := make(chan Lease, 1)
+		c.peer.leases = leases
 		c.watch(t)
 		c.peer.start(t, c.peer.runFrames)
 		c.join(t, c.holder)
@@ -207,6 +209,11 @@ func TestWithoutGroup(t *testing.T) {
 			time.Sleep(50 * time.Millisecond)
 			return c.peer.has(connection)
 		})
+		c.holder.announceLease("db2")
+		waitFor(t, "a lease", func() bool { return len(leases) > 0 })
+		if got, want := <-leases, (Lease{c.server.Addr(), "db2"}); got != want {
+			t.Errorf("the peer has received %v, want %v", got, want)
+		}
 	})
 }
 
