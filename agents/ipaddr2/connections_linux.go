@@ -73,7 +73,8 @@ func (netlinkKernel) EndConnections(ip netip.Addr, isSelected func(connection) b
 	var problems []error
 	for _, s := range all {
 		c := connectionOf(s)
-		if !isSelected(c) {
+		// Without an inode, the server has closed the socket. In this state, the client has confirmed that, and needs no reset.
+		if !isSelected(c) || s.State == tcpFinWait2 && s.INode == 0 {
 			continue
 		}
 		if err := destroySocket(shared, s); err == nil {
