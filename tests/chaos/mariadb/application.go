@@ -144,14 +144,11 @@ func splitValue(o Outcome) Outcome {
 func (s *Server) ListEffects(ctx context.Context, t Table, run string) ([]Effect, error) {
 	db := sql.OpenDB(s.connector)
 	defer db.Close()
-	conn, err := db.Conn(ctx)
+	conn, err := s.connectCausally(ctx, db)
 	if err != nil {
-		return nil, fmt.Errorf("connect to %s: %w", s.address, err)
+		return nil, err
 	}
 	defer conn.Close()
-	if _, err := conn.ExecContext(ctx, "SET SESSION wsrep_sync_wait=1"); err != nil {
-		return nil, fmt.Errorf("set wsrep_sync_wait on %s: %w", s.address, err)
-	}
 	rows, err := conn.QueryContext(ctx, "SELECT id, value, node FROM "+s.qualify(t)+" WHERE run = ? AND id > 0", run)
 	if err != nil {
 		return nil, fmt.Errorf("read the %s on %s: %w", t, s.address, err)

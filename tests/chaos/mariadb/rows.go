@@ -11,14 +11,11 @@ import (
 func (s *Server) ListIDs(ctx context.Context, run string) ([]uint64, error) {
 	db := sql.OpenDB(s.connector)
 	defer db.Close()
-	conn, err := db.Conn(ctx)
+	conn, err := s.connectCausally(ctx, db)
 	if err != nil {
-		return nil, fmt.Errorf("connect to %s: %w", s.address, err)
+		return nil, err
 	}
 	defer conn.Close()
-	if _, err := conn.ExecContext(ctx, "SET SESSION wsrep_sync_wait=1"); err != nil {
-		return nil, fmt.Errorf("set wsrep_sync_wait on %s: %w", s.address, err)
-	}
 	rows, err := conn.QueryContext(ctx, "SELECT id FROM "+s.table+" WHERE run = ?", run)
 	if err != nil {
 		return nil, fmt.Errorf("read the writes on %s: %w", s.address, err)
@@ -69,4 +66,17 @@ func (s *Server) CheckTable(ctx context.Context) error {
 		return fmt.Errorf("read %s on %s: %w", s.table, s.address, err)
 	}
 	return nil
+}
+
+// connectCausally opens a session whose reads include all earlier commits of the cluster. The caller must close it.
+func (s *Server) connectCausally(ctx context.Context, db *sql.DB) (*sql.Conn, error) {
+	conn, err := db.Conn(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("connect to %s: %w", s.address, err)
+	}
+	if _, err := conn.ExecContext(ctx, "SET SESSION wsrep_sync_wait=1"); err != nil {
+		conn.Close()
+		return nil, fmt.Errorf("set wsrep_sync_wait on %s: %w", s.address, err)
+	}
+	return conn, nil
 }
