@@ -13,7 +13,7 @@ import (
 	"holdfast/ocf"
 )
 
-func (c drainCluster) wantSyncWait(t *testing.T, when, want string) {
+func (c drainCluster) checkSyncWait(t *testing.T, when, want string) {
 	t.Helper()
 	if got := c.query(t, "SELECT @@global.wsrep_sync_wait"); got != want {
 		t.Errorf("%s, wsrep_sync_wait is %s, want %s", when, got, want)
@@ -26,7 +26,7 @@ func TestNewSessionsWait(t *testing.T) {
 	c := newDrainCluster(t, floatingIP)
 	db1, reader := c.nodes[0], []string{"instance=reader-1", "ip=192.168.144.3"}
 	db1.run(t, ocf.Success, "start", reader...)
-	c.wantSyncWait(t, "on the holder", "0")
+	c.checkSyncWait(t, "on the holder", "0")
 	direct := c.open(t, "192.168.144.1:3307")
 	c.open(t, "192.168.144.3:3307")
 	db1.run(t, ocf.Success, "stop", reader...)
@@ -36,12 +36,12 @@ func TestNewSessionsWait(t *testing.T) {
 	}
 	c.query(t, "SET GLOBAL wsrep_sync_wait=8")
 	db1.run(t, ocf.Success, "stop")
-	c.wantSyncWait(t, "after the stop", "15")
+	c.checkSyncWait(t, "after the stop", "15")
 	db1.run(t, ocf.Success, "start", "catch_up_timeout=0")
-	c.wantSyncWait(t, "without a causal read", "15")
+	c.checkSyncWait(t, "without a causal read", "15")
 	db1.run(t, ocf.Success, "stop")
 	db1.run(t, ocf.Success, "start", "catch_up_timeout=60000")
-	c.wantSyncWait(t, "after a causal read", "8")
+	c.checkSyncWait(t, "after a causal read", "8")
 }
 
 // The node stays the holder if the address of another service stops, or one of two addresses for writing.
@@ -53,7 +53,7 @@ func TestOtherAddressLeavesServerAlone(t *testing.T) {
 		other := []string{"instance=" + resource, "ip=192.168.144.3", "catch_up_timeout=60000"}
 		c.nodes[0].run(t, ocf.Success, "start", other...)
 		c.nodes[0].run(t, ocf.Success, "stop", other...)
-		c.wantSyncWait(t, "after the stop of "+resource, "0")
+		c.checkSyncWait(t, "after the stop of "+resource, "0")
 		if err := client.exec("DO 1"); err != nil {
 			t.Errorf("after the stop of %s: %v", resource, err)
 		}

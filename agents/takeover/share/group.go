@@ -61,10 +61,10 @@ func (a *address) runGroup(ctx context.Context) error {
 		return err
 	}
 	defer g.Close()
-	return a.takePart(ctx, g)
+	return a.exchangeConnections(ctx, g)
 }
 
-func (a *address) takePart(ctx context.Context, g group) error {
+func (a *address) exchangeConnections(ctx context.Context, g group) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	m := &member{address: a, group: g, events: make(chan corosync.GroupEvent)}

@@ -141,7 +141,7 @@ func (c *testCluster) join(t *testing.T, n testNode) {
 	c.mu.Lock()
 	c.members = append(c.members, m.events)
 	c.mu.Unlock()
-	n.start(t, func(ctx context.Context) error { return n.takePart(ctx, m) })
+	n.start(t, func(ctx context.Context) error { return n.exchangeConnections(ctx, m) })
 	c.changeMembers()
 }
 

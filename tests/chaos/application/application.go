@@ -46,7 +46,7 @@ func (c *Clients) RunAll(ctx context.Context, address *mariadb.Server) {
 	var all sync.WaitGroup
 	defer all.Wait()
 	all.Go(func() { c.RunWitnesses(ctx, address) })
-	all.Go(func() { c.takeTurns(ctx, address) })
+	all.Go(func() { c.commitUnderLock(ctx, address) })
 	all.Go(func() {
 		c.repeat(ctx, address.Session(), c.Interval, &c.history.Writes, func(ctx context.Context, s *mariadb.Session, id uint64) mariadb.Outcome {
 			return s.Raise(ctx, c.Run, id)
@@ -64,13 +64,13 @@ func (c *Clients) RunAll(ctx context.Context, address *mariadb.Server) {
 func (c *Clients) RunWitnesses(ctx context.Context, address *mariadb.Server) {
 	var all sync.WaitGroup
 	defer all.Wait()
-	all.Go(func() { c.takeTurns(ctx, address) })
+	all.Go(func() { c.commitUnderLock(ctx, address) })
 	c.repeat(ctx, address.Session(), c.Interval, &c.history.Reads, func(ctx context.Context, s *mariadb.Session, _ uint64) mariadb.Outcome {
 		return s.ReadCounter(ctx, c.Run)
 	})
 }
 
-func (c *Clients) takeTurns(ctx context.Context, address *mariadb.Server) {
+func (c *Clients) commitUnderLock(ctx context.Context, address *mariadb.Server) {
 	c.repeat(ctx, address.LockSession(), intervalsPerTurn*c.Interval, &c.history.Turns, func(ctx context.Context, s *mariadb.Session, id uint64) mariadb.Outcome {
 		return s.TakeTurn(ctx, c.Run, id, lockHold)
 	})

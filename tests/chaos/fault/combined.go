@@ -4,7 +4,7 @@ import "time"
 
 // combined returns the faults with two causes, which can give the floating IP to a node with old data, or to a second node.
 func combined() []Fault {
-	return []Fault{moveToLaggingNode(), takeoverByLaggingNode(), unfencedHolder()}
+	return []Fault{moveToLaggingNode(), laggingSuccessor(), unfencedHolder()}
 }
 
 // moveToLaggingNode returns a planned move to a server that applies no writes. In the pause, it falls behind and reports this.
@@ -19,9 +19,9 @@ func moveToLaggingNode() Fault {
 	}
 }
 
-// takeoverByLaggingNode returns a fault after which the only successor has an old Galera view without the node that has
+// laggingSuccessor returns a fault after which the only successor has an old Galera view without the node that has
 // the floating IP. A server reports a view only after it has applied all earlier writes.
-func takeoverByLaggingNode() Fault {
+func laggingSuccessor() Fault {
 	settled := waitSettled()
 	return Fault{
 		Name: "lagging-successor",
