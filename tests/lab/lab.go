@@ -74,6 +74,7 @@ type Options struct {
 	Debs     []string  // Debian packages to install on every node
 	Progress io.Writer // gets a line for each step; may be nil
 	Replace  bool      // end a lab that is running in State, instead of returning ErrUp
+	DiskSize int64     // of the data disk of each new node in bytes; default 3 GiB
 	// Kept is a state directory in which Lab.Keep has left nodes, or "". If they have the image and
 	// packages of these options, they are booted. If Kept is not State, it is left as it is, and
 	// copies of the nodes are booted.
@@ -186,7 +187,7 @@ func start(ctx context.Context, opts Options, state *os.File, tree, hash string)
 	}
 	defer log.Close()
 	config := labd.Config{
-		ID: labID(state.Name()), State: state.Name(), Image: tree, DieWithParent: opts.DieWithParent,
+		ID: labID(state.Name()), State: state.Name(), Image: tree, DiskSize: opts.DiskSize, DieWithParent: opts.DieWithParent,
 		Switch: labd.SwitchConfig{Address: Outside, Prefix: Prefix, Port: PowerPort, User: PowerUser, Password: PowerPassword},
 	}
 	for _, n := range Nodes() {

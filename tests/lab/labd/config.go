@@ -29,6 +29,8 @@ type Config struct {
 	Nodes  []NodeConfig
 	Spare  []NodeConfig // nodes without a machine at the start of the lab
 	Switch SwitchConfig
+	// DiskSize is the size of a new data disk in bytes; 0 for defaultDiskSize.
+	DiskSize int64
 	// DieWithParent ends the lab when standard input ends. The kernel closes it if the parent is
 	// killed.
 	DieWithParent bool

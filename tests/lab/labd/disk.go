@@ -1,6 +1,7 @@
 package labd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -16,9 +17,10 @@ import (
 const (
 	diskMountDir = "/run/disks" // has the mount points of the nodes' data disks, in the tmpfs that covers the host's /run
 	diskFile     = "data.img"   // in the node's directory
-	diskSize     = 3 << 30      // the file is sparse: only written blocks need space
 	diskType     = "ext4"
 	datadir      = "var/lib/mysql"
+
+	defaultDiskSize = 3 << 30 // the file is sparse: only written blocks need space
 
 	shutDownRequest = 0x8004587d // EXT4_IOC_SHUTDOWN, _IOR('X', 125, __u32)
 	withoutFlush    = 2          // EXT4_GOING_FLAGS_NOLOGFLUSH: write neither the data nor the journal
@@ -42,7 +44,7 @@ func diskPath(config Config, node string) string {
 func mountDisk(ctx context.Context, config Config, node, root string, isNew bool) (disk, error) {
 	file := diskPath(config, node)
 	if isNew {
-		if err := makeDisk(ctx, file); err != nil {
+		if err := makeDisk(ctx, file, cmp.Or(config.DiskSize, defaultDiskSize)); err != nil {
 			return disk{}, err
 		}
 	}
@@ -134,13 +136,13 @@ func (d *disk) prepareBoot(ctx context.Context) error {
 
 // makeDisk creates a file with an empty file system. The kernel initialises most of the file system
 // later, while it is used, so makeDisk is fast.
-func makeDisk(ctx context.Context, path string) error {
+func makeDisk(ctx context.Context, path string, size int64) error {
 	f, err := os.OpenFile(path, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
 	if err != nil {
 		return fmt.Errorf("create the disk's file: %w", err)
 	}
 	defer f.Close()
-	if err := f.Truncate(diskSize); err != nil {
+	if err := f.Truncate(size); err != nil {
 		return fmt.Errorf("create the disk's file: %w", err)
 	}
 	return runTool(ctx, "mkfs."+diskType, "-q", "-F", "-m", "1", "-i", "65536", "-E", "lazy_itable_init=1,lazy_journal_init=1", path)
