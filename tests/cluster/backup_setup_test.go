@@ -18,6 +18,11 @@ const (
 	backupGuide    = "backups.md"
 	// guideTransaction is the transaction in the examples of the guide.
 	guideTransaction = "0-1-4711"
+
+	// turnOffLogs and turnOnLogs are shell scripts that take effect when the server starts again.
+	turnOffLogs = `printf '[mariadbd]\nskip_log_bin\n' > ` + noLogsFile
+	turnOnLogs  = "rm " + noLogsFile
+	noLogsFile  = "/etc/mysql/mariadb.conf.d/80-no-logs.cnf"
 )
 
 // installBackup installs holdfast-backup on a node. The package must enable and start its timers.
@@ -69,21 +74,19 @@ func (f *fixture) runBackupGuide(t *testing.T, node, begin string, replacements 
 	return ""
 }
 
-// installBackupWithLogs sets up holdfast-backup and binary logs on all nodes. This moves the floating IP.
+// installBackupWithLogs installs holdfast-backup on all nodes, whose servers have binary logs by default.
 func (f *fixture) installBackupWithLogs(t *testing.T) {
 	t.Helper()
 	for _, n := range lab.NodeNames() {
 		f.installBackup(t, n)
-		// The commands of the guide create the file.
-		f.changeNode(t, n, "true", "rm -rf "+logsOptionFile+" /var/lib/mysql-binlog; dpkg --purge holdfast-backup")
+		f.changeNode(t, n, "true", "rm -f "+noLogsFile+"; dpkg --purge holdfast-backup")
 	}
-	f.turnOnBinaryLogs(t)
 }
 
-// turnOnBinaryLogs runs the commands of the guide on all nodes. This moves the floating IP.
-func (f *fixture) turnOnBinaryLogs(t *testing.T) {
+// switchBinaryLogs runs turnOffLogs or turnOnLogs on all nodes, and restarts their servers. This moves the floating IP.
+func (f *fixture) switchBinaryLogs(t *testing.T, script string) {
 	t.Helper()
-	if err := f.runOnAllNodes(t.Context(), "sh", "-ec", findCommands(t, backupGuide, "80-binary-logs.cnf")); err != nil {
+	if err := f.runOnAllNodes(t.Context(), "sh", "-ec", script+"; holdfast-cluster restart"); err != nil {
 		t.Fatal(err)
 	}
 	f.waitHealthy(t, "db1")
@@ -117,7 +120,7 @@ func (f *fixture) writeStore(t *testing.T, node, archive string) {
 	}
 }
 
-// prepareBackups sets up binary logs on all nodes, and a store on a node without the floating IP.
+// prepareBackups installs holdfast-backup on all nodes, and creates a store on a node without the floating IP.
 // It makes the first backup, and returns the node.
 func (f *fixture) prepareBackups(t *testing.T) (node string) {
 	t.Helper()

@@ -104,13 +104,13 @@ func (f *fixture) checkDatabaseFindings(t *testing.T, node string) {
 	before := f.runCheck(t.Context(), node)
 	f.runSQL(t, node, `CREATE DATABASE findings; CREATE TABLE findings.keyless (n INT); CREATE TABLE findings.keyed (n INT NOT NULL UNIQUE);
 		CREATE EVENT findings.unwanted ON SCHEDULE EVERY 1 DAY DO DO 1; ALTER EVENT findings.unwanted DISABLE;
-		CREATE EVENT findings.never ON SCHEDULE EVERY 1 DAY DO DO 1; SET wsrep_on=OFF; CREATE TABLE findings.local (n INT PRIMARY KEY) ENGINE=MyISAM`)
+		CREATE EVENT findings.never ON SCHEDULE EVERY 1 DAY DO DO 1; SET wsrep_on=OFF, sql_log_bin=0; CREATE TABLE findings.local (n INT PRIMARY KEY) ENGINE=MyISAM`)
 	f.changeNode(t, node, `printf '[mariadbd]\nback_log=71\n' >`+hidden+"; chmod 600 "+hidden+"; cp -p "+conf+" /root/; sed -i 's/^ADDRESS_MONITOR=.*/export ADDRESS_MONITOR = 2s/' "+conf,
 		"rm -f "+hidden+"; cp -p /root/cluster.conf "+conf)
 	f.changeNode(t, node, `printf '[mysql]\ntable\nsafe-updates\nselect-limit=1\n' >/root/.my.cnf`, "rm -f /root/.my.cnf")
 	after := f.runCheck(t.Context(), node)
 	f.undoAllChanges(t)
-	f.runSQL(t, node, "SET wsrep_on=OFF; DROP TABLE findings.local; SET wsrep_on=ON; DROP DATABASE findings")
+	f.runSQL(t, node, "SET wsrep_on=OFF, sql_log_bin=0; DROP TABLE findings.local; SET wsrep_on=ON, sql_log_bin=1; DROP DATABASE findings")
 	for _, want := range wants {
 		if strings.Contains(before, want) || !strings.Contains(after, want) {
 			t.Errorf("check must find %q only after the change; before:\n%s\nafter:\n%s", want, before, after)

@@ -11,8 +11,6 @@ import (
 )
 
 const (
-	// logsOptionFile is the option file that turns the binary logs on.
-	logsOptionFile = "/etc/mysql/mariadb.conf.d/80-binary-logs.cnf"
 	// keyFile is the key file that createKeyFile, a shell script, writes. keyOptions let a server read it.
 	keyFile       = "/etc/mysql/keys"
 	createKeyFile = `printf '1;%064d\n' 7 | install -o mysql -m 0400 /dev/stdin ` + keyFile
@@ -38,7 +36,7 @@ func testBackupGaps(t *testing.T, f *fixture) {
 	t.Run("unlogged statement", b.testUnloggedStatement)
 	t.Run("logs off", func(t *testing.T) {
 		// The server skips an option file that it cannot read.
-		b.testUnsuitableLogs(t, "off", "chmod 600 "+logsOptionFile, "chmod 644 "+logsOptionFile, "no binary logs")
+		b.testUnsuitableLogs(t, "off", turnOffLogs, turnOnLogs, "no binary logs")
 	})
 	t.Run("logs filtered", func(t *testing.T) {
 		b.testUnsuitableLogs(t, "filtered", writeOptions("binlog_ignore_db=shop"), "rm "+optionFile, "binlog_ignore_db")

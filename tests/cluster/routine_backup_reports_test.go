@@ -13,8 +13,10 @@ import (
 
 // testBackupReports checks what run, status and crmbridge report about things that a backup cannot bring back.
 func testBackupReports(t *testing.T, f *fixture) {
-	for _, node := range lab.NodeNames() {
-		f.installBackup(t, node)
+	f.installBackupWithLogs(t)
+	f.switchBinaryLogs(t, turnOffLogs)
+	if err := f.runOnAllNodes(t.Context(), "sh", "-c", "rm -r /var/lib/mysql-binlog/*"); err != nil { // as if they had never had logs
+		t.Fatal(err)
 	}
 	b := f.newBackupNode(t)
 	f.createStore(t, b.node)
@@ -25,7 +27,7 @@ func testBackupReports(t *testing.T, f *fixture) {
 		b.backUp(t)
 		b.checkHealthy(t, "note: .*binary logs")
 	})
-	f.turnOnBinaryLogs(t)
+	f.switchBinaryLogs(t, turnOnLogs)
 	b.freeFromFloatingIP(t)
 	t.Run("first logs", func(t *testing.T) {
 		b.backUp(t)
@@ -149,12 +151,12 @@ func (b backupNode) testLocalTables(t *testing.T) {
 	checkNoMatch(t, b.checkHealthy(t), "in_myisam")
 }
 
-// testBackupWithoutLogs makes a backup while the server cannot read the option file of the binary logs. The
+// testBackupWithoutLogs makes a backup while the server has no binary logs. The
 // proven copy must not hide that later writes are lost.
 func (b backupNode) testBackupWithoutLogs(t *testing.T) {
 	func() {
-		b.restartServer(t, "chmod 600 "+logsOptionFile)
-		defer b.restartServer(t, "chmod 644 "+logsOptionFile)
+		b.restartServer(t, turnOffLogs)
+		defer b.restartServer(t, turnOnLogs)
 		b.fail(t, "run --here --now", "is proven", "PROBLEM: ")
 		id := b.backupStatus(t).Newest
 		b.write(t, b.peers[0], "INSERT INTO shop.t VALUES (3)")

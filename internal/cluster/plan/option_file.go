@@ -71,7 +71,7 @@ func NewOptionFile(s config.Settings, o *state.Observation, step string) string 
 		transfers = fmt.Sprintf("encrypt = 4\ntca     = %[1]s\ntcert   = %[1]s\ntkey    = %[1]s", state.CertificateFile)
 	}
 	clients, plainTransfers := clientTLS(s, o, transfers != "")
-	template := packaging.OptionFile
+	template := withoutReplacedDefaults(packaging.OptionFile, o)
 	if s.AllowNonInnoDB {
 		template = WithoutMode(template)
 	}

@@ -42,6 +42,36 @@ func (o *Observation) OwnOptions() options.List {
 	return o.readOptions("--defaults-file=" + OptionFile)
 }
 
+// OperatorOptions returns the options in the other files, without those that Debian's packages set.
+func (o *Observation) OperatorOptions() options.List {
+	return without(without(o.Options(), o.OwnOptions()), options.List{{Name: "expire_logs_days", Value: "10"}})
+}
+
+// EarlierOptions returns those of [Observation.OperatorOptions] that the server reads before [OptionFile].
+func (o *Observation) EarlierOptions() options.List {
+	return once(o, "earlier options", func() options.List { return without(o.OperatorOptions(), o.laterOptions()) })
+}
+
+func (o *Observation) laterOptions() options.List {
+	var later options.List
+	for _, p := range o.Glob(path.Dir(OptionFile) + "/*.cnf") {
+		if p > OptionFile {
+			later = append(later, o.readOptions("--defaults-file="+p)...)
+		}
+	}
+	return later
+}
+
+// without removes one occurrence of each of some options, because two files can have the same line.
+func without(all, some options.List) options.List {
+	for _, option := range some {
+		if i := slices.Index(all, option); i >= 0 {
+			all = slices.Delete(all, i, i+1)
+		}
+	}
+	return all
+}
+
 // OwnProvider returns the provider options in [OptionFile].
 func (o *Observation) OwnProvider() options.List {
 	return options.ParseProvider(o.OwnOptions().Get(Provider))
@@ -108,11 +138,7 @@ func (o *Observation) FileWith(name string) string {
 }
 
 // IsSetLater reports whether a file that the server reads after [OptionFile] sets an option.
-func (o *Observation) IsSetLater(name string) bool {
-	return slices.ContainsFunc(o.Glob(path.Dir(OptionFile)+"/*.cnf"), func(p string) bool {
-		return p > OptionFile && o.readOptions("--defaults-file="+p).Has(name)
-	})
-}
+func (o *Observation) IsSetLater(name string) bool { return o.laterOptions().Has(name) }
 
 // IsStartedBefore reports whether the server runs, and began its start before a time. It reads its files when its start
 // begins, which can take long.

@@ -1,0 +1,39 @@
+package plan
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+
+	"holdfast/internal/cluster/state"
+)
+
+var (
+	// defaultsPart matches each part of the template whose options an operator may replace.
+	defaultsPart = regexp.MustCompile(`(?ms)^# --- Defaults .*?^# --- End of the defaults`)
+	optionLine   = regexp.MustCompile(`(?m)^[\w-]+ *=.*$`)
+)
+
+// withoutReplacedDefaults turns each default that would hide an option of the operator into a comment. A file that is
+// read later needs no such help, so writing one does not make the own file differ from the settings.
+func withoutReplacedDefaults(template string, o *state.Observation) string {
+	return defaultsPart.ReplaceAllStringFunc(template, func(part string) string {
+		return optionLine.ReplaceAllStringFunc(part, func(line string) string {
+			name, _, _ := strings.Cut(line, "=")
+			name = strings.TrimSpace(name)
+			if slices.ContainsFunc(spellings(name), o.EarlierOptions().Has) {
+				return "# " + name + ": set in another file"
+			}
+			return line
+		})
+	})
+}
+
+// spellings returns the names of the options that set the same variable as an option.
+func spellings(name string) []string {
+	names := []string{name, "skip_" + name, "disable_" + name, "enable_" + name}
+	if name == "binlog_expire_logs_seconds" {
+		names = append(names, "expire_logs_days")
+	}
+	return names
+}
