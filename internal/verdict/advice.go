@@ -142,6 +142,11 @@ func (j judgement) nodeWarnings(facts NodeFacts, n Node) []string {
 	if n.LinkProblem != "" {
 		add(n.Name + ": " + n.LinkProblem)
 	}
+	for _, disk := range n.Disks {
+		if f := disk.Judge(n.Name); f.Grade != findings.OK {
+			add(f.String())
+		}
+	}
 	if !n.CertificateEnd.IsZero() {
 		if f := findings.Certificate("the certificate of "+n.Name, n.CertificateEnd, j.Now, "run holdfast-cluster check there"); f.Grade != findings.OK {
 			add(f.String())

@@ -1,8 +1,9 @@
 package verdict
 
 import (
-	"slices"
 	"time"
+
+	"holdfast/internal/findings"
 )
 
 // Gist is the part of a verdict whose change is worth an alert.
@@ -10,11 +11,22 @@ type Gist struct {
 	Level            Level `json:"level"`
 	SurvivesLoss     bool  `json:"survives_loss"`
 	HasFailedFencing bool  `json:"failed_fencing"`
+	// FullDisks has the node and the grade of each disk that fills up. Another warning must not hide it for days.
+	FullDisks string `json:"full_disks,omitempty"`
 }
 
 // Gist returns the gist of the verdict.
 func (v Verdict) Gist() Gist {
-	return Gist{v.Level, v.SurvivesLoss, slices.ContainsFunc(v.Nodes, func(n Node) bool { return n.Fencing == FencingFailed })}
+	g := Gist{Level: v.Level, SurvivesLoss: v.SurvivesLoss}
+	for _, n := range v.Nodes {
+		g.HasFailedFencing = g.HasFailedFencing || n.Fencing == FencingFailed
+		for _, disk := range n.Disks {
+			if grade := disk.Judge(n.Name).Grade; grade != findings.OK {
+				g.FullDisks += n.Name + ":" + string(grade) + " "
+			}
+		}
+	}
+	return g
 }
 
 func (g Gist) isDown() bool { return g.Level == Critical || g.Level == Unknown }

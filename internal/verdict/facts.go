@@ -96,6 +96,7 @@ type Report struct {
 	Addresses        []netip.Addr // on its interfaces; nil from an older release
 	IsTakeoverSilent bool
 	CertificateEnd   time.Time
+	Disks            []findings.Disk
 }
 
 // Server is the state of a running server.

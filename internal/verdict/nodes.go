@@ -99,7 +99,7 @@ func (j judgement) judgeNode(facts NodeFacts, addresses []FloatingIP) Node {
 		n.Fitness, n.Reason = string(fitness.Unfit), problem
 	}
 	if facts.Report != nil {
-		n.CertificateEnd = facts.Report.CertificateEnd
+		n.CertificateEnd, n.Disks = facts.Report.CertificateEnd, facts.Report.Disks
 	}
 	if s := facts.server(); s != nil {
 		n.Queue = new(s.Queue)

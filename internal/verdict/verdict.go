@@ -12,6 +12,7 @@ import (
 	"slices"
 	"time"
 
+	"holdfast/internal/findings"
 	"holdfast/internal/fitness"
 )
 
@@ -55,18 +56,19 @@ type Wait struct {
 
 // Node is the verdict on a node.
 type Node struct {
-	Name           string        `json:"name"`
-	Role           Role          `json:"role"`
-	Fitness        string        `json:"fitness,omitempty"` // good, usable or unfit; only if the server is active
-	Cause          fitness.Cause `json:"cause,omitempty"`
-	Reason         string        `json:"reason,omitempty"`
-	Vote           Vote          `json:"vote"`
-	Fencing        Fencing       `json:"fencing"`
-	FloatingIPs    []string      `json:"floating_ips"`
-	HasReported    bool          `json:"reported"`
-	Queue          *int64        `json:"queue,omitempty"`
-	LinkProblem    string        `json:"link_problem,omitempty"`
-	CertificateEnd time.Time     `json:"certificate_end,omitzero"`
+	Name           string          `json:"name"`
+	Role           Role            `json:"role"`
+	Fitness        string          `json:"fitness,omitempty"` // good, usable or unfit; only if the server is active
+	Cause          fitness.Cause   `json:"cause,omitempty"`
+	Reason         string          `json:"reason,omitempty"`
+	Vote           Vote            `json:"vote"`
+	Fencing        Fencing         `json:"fencing"`
+	FloatingIPs    []string        `json:"floating_ips"`
+	HasReported    bool            `json:"reported"`
+	Queue          *int64          `json:"queue,omitempty"`
+	LinkProblem    string          `json:"link_problem,omitempty"`
+	CertificateEnd time.Time       `json:"certificate_end,omitzero"`
+	Disks          []findings.Disk `json:"disks,omitempty"`
 }
 
 // Vote is what votes for a node in Galera.

@@ -32,6 +32,7 @@ const (
 type details struct {
 	socket         string
 	port           int
+	directories    directories
 	certificateEnd time.Time
 	problems       []string // of the early takeover
 }
@@ -135,6 +136,7 @@ func (p *pacemakerSource) readDetails(isStart bool) time.Duration {
 	all := slices.Concat(o.Options(), options.ParseDefaults(strings.Join(o.ServerArguments(), "\n"), ""))
 	port, _ := strconv.Atoi(all.Get("port")) // then the default
 	d := details{socket: cmp.Or(all.Get("socket"), mariadb.DefaultSocket), port: cmp.Or(port, 3306), certificateEnd: o.CertificateEnd()}
+	d.directories = findDirectories(all)
 	if _, isSilent := p.cluster(); !isStart && !isSilent {
 		d.problems = status.TakeoverProblems(o, false)
 	}
