@@ -141,8 +141,8 @@ In a running cluster, it also finds what pcs status does not show: a floating IP
 that waits or has no server, a missing vote, an account for state transfers or
 for the agents that does not work, variables that can lose writes or return old
 data, tables that are not replicated or have no primary key, events that run on
-no node or on several, a gcache that is too small, and settings, options,
-tables, accounts or time zones that differ between nodes.
+no node or on several, a gcache that is too small, a disk that is 80% full, and
+settings, options, tables, accounts or time zones that differ between nodes.
 
 Each node with a running server must follow Galera's views, and each floating IP
 with an early takeover must have a successor, if another node can run it. Both

@@ -193,6 +193,7 @@ func clusterParts() []part {
 		{"server", (*checker).checkPendingRestart}, {"transfer", (*checker).checkTransferAccount}, {"fencing", (*checker).checkFencing},
 		{"settings", (*checker).checkAppliedSettings}, {"nodes", (*checker).checkEqualNodes},
 		{"agents", (*checker).checkAgentAccount}, {"writes", (*checker).checkWrites}, {"data", (*checker).checkEqualData},
+		{"disk", (*checker).checkDisks},
 		{"tables", (*checker).checkTables}, {"events", (*checker).checkEvents}, {"tls", (*checker).checkClientTLS}, {"gcache", (*checker).checkCaches},
 	}
 }

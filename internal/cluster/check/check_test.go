@@ -93,7 +93,7 @@ func TestHealthyNode(t *testing.T) {
 		}
 	}
 	const want = "settings packages address interface cluster server node network fencing encryption secrets clock updates " +
-		"service takeover votes transfer fencing settings nodes agents writes data tables events tls gcache"
+		"service takeover votes transfer fencing settings nodes agents writes data disk tables events tls gcache"
 	if got := strings.Join(slices.Compact(subjects), " "); got != want {
 		t.Errorf("checked %s\nwant %s", got, want)
 	}

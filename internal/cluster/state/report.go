@@ -12,6 +12,7 @@ import (
 
 	"holdfast/internal/backupstatus"
 	"holdfast/internal/cluster/config"
+	"holdfast/internal/findings"
 	"holdfast/internal/mariadb/options"
 	"holdfast/internal/nodestate"
 	"holdfast/internal/verdict"
@@ -56,6 +57,7 @@ type Report struct {
 	PendingRestart   string               `json:"pending_restart,omitempty"` // the reason
 	CertificateEnd   time.Time            `json:"certificate_end,omitzero"`
 	Backup           *backupstatus.Status `json:"backup,omitempty"`
+	Disks            []findings.Disk      `json:"disks,omitempty"`
 	IsHalfInstalled  bool                 `json:"half_installed,omitempty"`
 	Differences      []string             `json:"differences,omitempty"` // from its settings; only in the answer to another node
 
@@ -142,6 +144,7 @@ func (o *Observation) Pulse() Report {
 
 func (o *Observation) addQuickFacts(r *Report) {
 	r.Addresses, r.IsTakeoverSilent = o.Addresses(), verdict.IsTakeoverSilent(o.Stat(verdict.AliveFile).Modified, o.Now())
+	r.Disks = o.Disks()
 	_ = json.Unmarshal([]byte(o.Read(backupstatus.StatusFile)), &r.Backup) // there is none without holdfast-backup
 }
 

@@ -127,7 +127,7 @@ func (r Reading) node(name, writer string) verdict.NodeFacts {
 	}
 	n.Report = &verdict.Report{
 		ServerError: report.ServerError, IsServerSilent: report.IsServerSilent, Addresses: report.Addresses,
-		IsTakeoverSilent: report.IsTakeoverSilent, CertificateEnd: report.CertificateEnd,
+		IsTakeoverSilent: report.IsTakeoverSilent, CertificateEnd: report.CertificateEnd, Disks: report.Disks,
 	}
 	if s := report.Server; s != nil {
 		n.Report.Server = &verdict.Server{State: s.State, IsPrimary: s.IsPrimary, IsReady: s.IsReady, IsReadOnly: s.IsReadOnly, Seqno: s.Seqno, Queue: s.Queue, Members: s.Members}

@@ -109,6 +109,8 @@ func newHealthy(t testing.TB) *Machine {
 	m.Print("s_client", m.Read(state.CertificateFile))
 	m.Print(state.RequiredTLSQuery, "0\n")
 	m.Write("/var/lib/apt/lists/partial", "")
+	m.Write(state.DisksFile, `[{"directory": "/var/lib/mysql", "size": 1000, "free": 600, "binary_logs": 100}]`)
+	m.Edit(state.DisksFile, func(f *File) { f.Modified = m.Time })
 	for part, output := range map[string]string{
 		"ip -o address show": "2: eth0", "route list match": "192.168.205.0/24 dev eth0", "ip link show": "", "fence_redfish": "Status: ON",
 		"timedatectl": "yes\n", "apt-get": "", "Package-Blacklist": "galera-\nmariadb-\n", "crmbridge history": "[]",
