@@ -19,7 +19,7 @@
 // All nodes share the processors of one machine. So in each variant, the client and the servers that run
 // before a fault have a higher priority than a node that boots (tests/lab/prioritize-node).
 //
-// If the service does not recover within 60 s, this is a result. If the cluster does not recover by
+// If the service does not recover within 60 s, this is a result, which is not repeated. If the cluster does not recover by
 // itself, its resources are created again, outside of the measured time. Then the rows are verified.
 //
 // The results are in build/bench/failover.json after each repetition. At the end there are also a

@@ -62,12 +62,11 @@ func TestKeepalivedHasNoPlannedMove(t *testing.T) {
 	}
 }
 
-func TestEstimate(t *testing.T) {
-	todo := newPlan([]string{"power-cut"}, []lab.Variant{lab.HeartbeatDefault, lab.HeartbeatTuned, lab.Holdfast}, 2)
-	running, all := failoverResults.estimate(todo, lab.HeartbeatDefault), failoverResults.estimate(todo, "")
-	// Four changes of the variant, and six repetitions, each after half a cycle of its monitors.
-	if running != 4*time.Minute+6*40*time.Second+4*5*time.Second+61*time.Second || all <= running {
-		t.Errorf("%v with a cluster, %v without", running, all)
+func TestNoRecoveryIsMeasuredOnce(t *testing.T) {
+	hang, kill := repetition{"database-hang", lab.HeartbeatTuned, 1}, repetition{"database-kill", lab.HeartbeatTuned, 1}
+	rows := add(add(nil, hang, repetitionOf(64_000, 64_000)), kill, repetitionOf(3000, 3000))
+	if hang.number, kill.number = 2, 2; !isDone(rows, hang) || isDone(rows, kill) {
+		t.Errorf("the second repetition is done: %v for a hang, %v for a kill", isDone(rows, hang), isDone(rows, kill))
 	}
 }
 
@@ -156,14 +155,14 @@ func TestTable(t *testing.T) {
 	want := `Measured on 2026-12-21 with galera-4 26.4.23, pacemaker 2.1.5.
 
 fault          variant            n  median  longest  persistent  lost
-database-hang  heartbeat-default  2  never   never    never       0
-database-hang  heartbeat-tuned    2  never   never    never       0
-database-hang  keepalived         2  1.50 s  2.00 s   1.50 s      0
 database-hang  holdfast           2  1.50 s  2.00 s   1.50 s      0
-power-cut      heartbeat-default  2  1.50 s  2.00 s   1.50 s      0
-power-cut      heartbeat-tuned    2  1.50 s  2.00 s   1.50 s      0
+database-hang  keepalived         2  1.50 s  2.00 s   1.50 s      0
+database-hang  heartbeat-tuned    2  never   never    never       0
+database-hang  heartbeat-default  2  never   never    never       0
+power-cut      holdfast           2  1.50 s  2.00 s   1.50 s      0
 power-cut      keepalived         2  1.50 s  2.00 s   1.50 s      0
-power-cut      holdfast           2  1.50 s  2.00 s   1.50 s      0 (1 repetitions not verified)
+power-cut      heartbeat-tuned    2  1.50 s  2.00 s   1.50 s      0
+power-cut      heartbeat-default  2  1.50 s  2.00 s   1.50 s      0 (1 repetitions not verified)
 
 `
 	if !strings.HasPrefix(got, want) {
@@ -173,7 +172,7 @@ power-cut      holdfast           2  1.50 s  2.00 s   1.50 s      0 (1 repetitio
 
 func TestPage(t *testing.T) {
 	text := formatPage(measured()[:5], measuredConditions())
-	for _, want := range []string{"| `database-hang` | never | never | 1.50 s | 1.50 s |\n", "| `power-cut` | 1.50 s | - | - | - |\n", "Measured on 2026-12-21 with "} {
+	for _, want := range []string{"| `database-hang` | 1.50 s | 1.50 s | never | never |\n", "| `power-cut` | 1.50 s | - | - | - |\n", "Measured on 2026-12-21 with "} {
 		if !strings.Contains(text, want) {
 			t.Errorf("%q is not in\n%s", want, text)
 		}

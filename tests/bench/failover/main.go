@@ -9,6 +9,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"time"
 
 	"holdfast/chaos/fault"
 	"holdfast/tests/contract/testbed"
@@ -120,7 +121,7 @@ func measureAll(ctx context.Context, saved results, rows []row, todo []repetitio
 	if err != nil {
 		return rows, err
 	}
-	fmt.Fprintf(progress, "%d repetitions, which take about %.0f minutes\n", len(todo), saved.estimate(todo, "").Minutes())
+	begin := time.Now()
 	c := cluster{results: saved, debs: debs, progress: progress}
 	defer func() {
 		if err != nil && ctx.Err() == nil && c.lab != nil {
@@ -132,8 +133,10 @@ func measureAll(ctx context.Context, saved results, rows []row, todo []repetitio
 		return rows, err
 	}
 	for i, r := range todo {
-		fmt.Fprintf(progress, "\n%d of %d: %s with %s, repetition %d; about %.0f minutes left\n",
-			i+1, len(todo), r.fault, r.variant, r.number, saved.estimate(todo[i:], c.variant).Minutes())
+		if isDone(rows, r) {
+			continue
+		}
+		fmt.Fprintf(progress, "\n%d of %d, after %s: %s with %s, repetition %d\n", i+1, len(todo), time.Since(begin).Round(time.Second), r.fault, r.variant, r.number)
 		run, err := c.measure(ctx, r)
 		if err != nil {
 			return rows, err

@@ -25,20 +25,9 @@ const (
 	stopTimeout   = time.Minute
 )
 
-// monitorCycle returns the time after which the checks of a promoted server repeat. A random delay up
-// to this time makes each moment of the cycle equally likely for a fault.
-func (p results) monitorCycle(v lab.Variant) time.Duration {
-	switch {
-	case p == waitsResults:
-		return time.Second // all variants have the same pause between two monitors
-	case v == keepalived:
-		return time.Second // the interval of its check
-	case v == lab.HeartbeatDefault || v == lab.HeartbeatTuned:
-		return 10 * time.Second // or a tenth of it
-	default:
-		return 61 * time.Second // our agents wait for 60 s, and the next monitor starts a second later
-	}
-}
+// monitorCycle is the longest random delay of a fault with lab.HeartbeatDefault, so that each moment between two monitors
+// is equally likely. The other variants check every second or wait for events, and the delay of chaos suffices.
+const monitorCycle = 10 * time.Second
 
 // measure injects the fault of a repetition and returns the run of chaos, which has one result. If
 // the cluster does not recover by itself, measure repairs it and then searches for lost writes again.
@@ -98,13 +87,12 @@ func (c *cluster) repairAndVerify(ctx context.Context, v lab.Variant, f *result.
 	return nil
 }
 
-// inject waits for a random time up to monitorCycle, and then runs chaos with the fault. chaos
-// also writes its results to dir.
+// inject runs chaos with the fault, which also writes its results to dir.
 func (c *cluster) inject(ctx context.Context, r repetition, dir string) (result.Run, error) {
 	if err := c.prioritizeNodes(ctx); err != nil {
 		return result.Run{}, err
 	}
-	if !wait.For(ctx, rand.N(c.results.monitorCycle(r.variant))) {
+	if r.variant == lab.HeartbeatDefault && !wait.For(ctx, rand.N(monitorCycle)) {
 		return result.Run{}, context.Cause(ctx)
 	}
 	return c.runChaos(ctx, "run", r.fault, "--address", clientAddress(r.variant), "--target", "lab", "--labctl", labctlProgram+" --state "+c.lab.State(),

@@ -2,7 +2,6 @@ package main
 
 import (
 	"slices"
-	"time"
 
 	"holdfast/tests/lab"
 )
@@ -14,17 +13,15 @@ type repetition struct {
 	number  int // from 1
 }
 
-// defaultFaults returns the names of the usual failures and of a planned move.
+// defaultFaults returns the names of the usual failures. The hung server comes last, because the heartbeat agents
+// need new resources after it.
 func defaultFaults() []string {
-	return []string{
-		"address-deleted", "database-kill", "database-kill-other", "database-stop", "database-hang", "disk-stalled",
-		"power-cut", "all-databases-kill", "planned-move",
-	}
+	return []string{"address-deleted", "database-kill", "power-cut", "database-hang"}
 }
 
-// allVariants returns the heartbeat agents with two configurations, keepalived and Holdfast.
+// allVariants returns Holdfast, which a new cluster has, keepalived, and the heartbeat agents with two configurations.
 func allVariants() []lab.Variant {
-	return []lab.Variant{lab.HeartbeatDefault, lab.HeartbeatTuned, keepalived, lab.Holdfast}
+	return []lab.Variant{lab.Holdfast, keepalived, lab.HeartbeatTuned, lab.HeartbeatDefault}
 }
 
 // newPlan returns all repetitions in their order. In each round, every variant gets every fault
@@ -55,32 +52,3 @@ func appliesTo(fault string, v lab.Variant) bool {
 	return v != keepalived || fault != "planned-move"
 }
 
-// estimate returns roughly how long the repetitions take on a machine with two cores. current is the
-// variant of the cluster, or "" if there is no cluster yet.
-func (p results) estimate(todo []repetition, current lab.Variant) time.Duration {
-	const (
-		newCluster = 4 * time.Minute
-		change     = time.Minute // to another variant
-		usual      = 40 * time.Second
-		// The heartbeat agents do not detect a hung server within a minute, and bootstrap slowly.
-		slow = 2 * time.Minute
-	)
-	var total time.Duration
-	if current == "" {
-		total, current = newCluster, lab.Holdfast
-	}
-	for _, r := range todo {
-		if r.variant != current {
-			total += change
-			current = r.variant
-		}
-		heartbeat := r.variant == lab.HeartbeatDefault || r.variant == lab.HeartbeatTuned
-		if heartbeat && (r.fault == "database-hang" || r.fault == "all-databases-kill") {
-			total += slow
-		} else {
-			total += usual
-		}
-		total += p.monitorCycle(r.variant) / 2
-	}
-	return total
-}

@@ -75,7 +75,7 @@ func seconds(m result.Milliseconds) string {
 // formatPage returns the text for pageFile, with the medians.
 func formatPage(rows []row, c conditions) string {
 	var out strings.Builder
-	out.WriteString("| fault | heartbeat agents, monitors every 10 s | heartbeat agents, settings of Holdfast | keepalived, tuned | Holdfast |\n|---|---|---|---|---|\n")
+	out.WriteString("| fault | Holdfast | keepalived, tuned | heartbeat agents, settings of Holdfast | heartbeat agents, monitors every 10 s |\n|---|---|---|---|---|\n")
 	for i, w := range rows {
 		if i > 0 && rows[i-1].Fault == w.Fault {
 			continue

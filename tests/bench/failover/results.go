@@ -52,11 +52,11 @@ func find(rows []row, r repetition) int {
 	return slices.IndexFunc(rows, func(w row) bool { return w.Fault == r.fault && w.Variant == r.variant })
 }
 
-// isDone reports whether the rows have the result of the repetition, also if the service did not
-// recover.
+// isDone reports whether the rows have the result of the repetition. If the service did not recover in the first
+// repetition, the others count as done: each would only wait for noRecovery.
 func isDone(rows []row, r repetition) bool {
 	i := find(rows, r)
-	return i >= 0 && len(rows[i].Interruption) >= r.number
+	return i >= 0 && (len(rows[i].Interruption) >= r.number || rows[i].Interruption[0] == nil)
 }
 
 // add adds the result of a repetition. The rows of a fault follow each other.
