@@ -3,19 +3,19 @@ package main
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io/fs"
 	"log/slog"
 	"net"
 	"net/http"
+	"net/netip"
 	"os"
-	"strings"
-	"syscall"
+	"path/filepath"
 	"time"
 
 	"holdfast/crmbridge/check"
 	"holdfast/crmbridge/incident"
 	"holdfast/crmbridge/metrics"
+	"holdfast/internal/atomicfile"
 	"holdfast/internal/verdict"
 )
 
@@ -40,22 +40,61 @@ func (c countingOutput) WriteRecord(r incident.Record) error {
 // httpTimeout is the longest time for reading a request, or for writing the answer.
 const httpTimeout = 5 * time.Second
 
-// serveMetrics starts an HTTP server for the metrics in set at an address, unix:PATH or HOST:PORT,
-// and returns. The server stops when ctx ends. For each request it first updates the metrics that
-// come from files.
-func serveMetrics(ctx context.Context, address string, files metricFiles, set *metrics.Set, log *slog.Logger) error {
-	listener, err := listen(ctx, address, "metrics")
-	if err != nil {
-		return err
+// metricsAddressFile has the address of the metrics while the daemon serves them, for holdfast-cluster check. It is in
+// the runtime directory, which systemd removes when the daemon ends.
+const metricsAddressFile = "metrics-address"
+
+// exportMetrics serves the metrics until ctx ends, and returns at once. If address is not "", it serves them there;
+// otherwise at the sockets that systemd has passed, and only to nearby clients.
+func exportMetrics(ctx context.Context, address string, passed []net.Listener, files metricFiles, set *metrics.Set, log *slog.Logger) error {
+	serve := func(l net.Listener) {
+		serveMetrics(ctx, l, files, set, log)
+		if err := publishAddress(l.Addr()); err != nil {
+			log.Warn("cannot publish the address of the metrics, so holdfast-cluster check will miss them", "error", err)
+		}
 	}
+	if address != "" {
+		for _, l := range passed { // the operator has chosen who may read the metrics
+			serveHTTP(ctx, selectiveListener{l, func(netip.Addr) bool { return false }}, http.NotFoundHandler(), log)
+		}
+		return listen(ctx, address, "metrics", log, serve)
+	}
+	if len(passed) == 0 {
+		log.Warn("no metrics are served, because systemd has passed no socket; see systemctl status holdfast-crmbridge.socket")
+	}
+	for _, l := range passed {
+		serve(selectiveListener{l, func(client netip.Addr) bool {
+			return isPrivate(client) || sharesNetwork(client, readVerdict(files.verdict).FloatingIPs, localNetworks())
+		}})
+	}
+	return nil
+}
+
+// publishAddress writes metricsAddressFile, if systemd has given the daemon a runtime directory.
+func publishAddress(a net.Addr) error {
+	directory, address := os.Getenv("RUNTIME_DIRECTORY"), a.String()
+	if directory == "" {
+		return nil
+	}
+	if a.Network() == "unix" {
+		address = "unix:" + address
+	}
+	return atomicfile.ReplaceWithoutSync(filepath.Join(directory, metricsAddressFile), []byte(address+"\n"), 0o644)
+}
+
+// maxScrapers is the number of simultaneous connections for metrics.
+const maxScrapers = 32
+
+// serveMetrics starts an HTTP server for the metrics in set, and returns. The server stops when ctx ends. For each
+// request it first updates the metrics that come from files.
+func serveMetrics(ctx context.Context, listener net.Listener, files metricFiles, set *metrics.Set, log *slog.Logger) {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /metrics", func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", "text/plain; version=0.0.4; charset=utf-8")
 		files.updateMetrics(set)
 		_, _ = set.WriteTo(w) // the client disconnected
 	})
-	serveHTTP(ctx, listener, mux, log)
-	return nil
+	serveHTTP(ctx, &fairListener{Listener: listener, limit: maxScrapers}, mux, log)
 }
 
 // serveHTTP starts an HTTP server in the background, and returns at once. The server stops when
@@ -106,40 +145,4 @@ func readBackupMetrics(statusFile string, now time.Time) *metrics.Backups {
 		return &metrics.Backups{Problems: 1}
 	}
 	return &metrics.Backups{Newest: s.NewestTime, RecoverableUntil: s.RecoverableUntil, ReplayedUntil: s.ReplayedUntil, Problems: len(s.Findings(now))}
-}
-
-// listen opens a socket at unix:PATH or HOST:PORT. It replaces any Unix socket at PATH, also one
-// in use. purpose names the service in error messages, for example "health checks". Every user
-// who can reach the directory of a Unix socket may connect, because the answers are public.
-func listen(ctx context.Context, address, purpose string) (net.Listener, error) {
-	listener, err := listenAt(ctx, address)
-	if errors.Is(err, syscall.EAFNOSUPPORT) {
-		err = fmt.Errorf("%w: the systemd unit does not allow TCP; crmbridge(8) has the settings for it", err)
-	}
-	if err != nil {
-		return nil, fmt.Errorf("serve %s at %s: %w", purpose, address, err)
-	}
-	return listener, nil
-}
-
-// listenAt opens the socket for listen, which adds the address and the purpose to the error.
-func listenAt(ctx context.Context, address string) (net.Listener, error) {
-	var config net.ListenConfig
-	path, local := strings.CutPrefix(address, "unix:")
-	if !local {
-		return config.Listen(ctx, "tcp", address)
-	}
-	if info, err := os.Stat(path); err == nil && info.Mode()&fs.ModeSocket != 0 {
-		if err := os.Remove(path); err != nil { // left over from the previous daemon
-			return nil, err
-		}
-	}
-	listener, err := config.Listen(ctx, "unix", path)
-	if err != nil {
-		return nil, err
-	}
-	if err := os.Chmod(path, 0o666); err != nil { //nolint:gosec // see above
-		return nil, errors.Join(err, listener.Close())
-	}
-	return listener, nil
 }

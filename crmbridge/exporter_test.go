@@ -33,7 +33,7 @@ func TestExporter(t *testing.T) {
 	}, DisableKeepAlives: true}}
 	for range 2 {
 		ctx, cancel := context.WithCancel(t.Context())
-		if err := serveMetrics(ctx, "unix:"+path, files, set, slog.New(slog.DiscardHandler)); err != nil {
+		if err := exportMetrics(ctx, "unix:"+path, nil, files, set, slog.New(slog.DiscardHandler)); err != nil {
 			t.Fatal(err)
 		}
 		request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://node/metrics", nil)
@@ -54,8 +54,59 @@ func TestExporter(t *testing.T) {
 			time.Sleep(time.Millisecond) // the server removes its socket
 		}
 	}
-	if err := serveMetrics(t.Context(), "unix:/does/not/exist", files, set, slog.New(slog.DiscardHandler)); err == nil || !strings.Contains(err.Error(), "serve metrics at") {
+	if err := exportMetrics(t.Context(), "unix:/does/not/exist", nil, files, set, slog.New(slog.DiscardHandler)); err == nil || !strings.Contains(err.Error(), "serve metrics at") {
 		t.Errorf("an impossible address: %v", err)
+	}
+}
+
+func listenOnLoopback(t *testing.T) net.Listener {
+	t.Helper()
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { l.Close() })
+	return l
+}
+
+func hasMetrics(t *testing.T, address net.Addr) bool {
+	t.Helper()
+	conn, err := net.Dial("tcp", address.String())
+	if err != nil {
+		return false
+	}
+	defer conn.Close()
+	_, _ = io.WriteString(conn, "GET /metrics HTTP/1.0\r\n\r\n")
+	text, _ := io.ReadAll(conn)
+	return strings.Contains(string(text), "ha_cluster_crmbridge_info")
+}
+
+func TestMetricsWithoutOption(t *testing.T) {
+	t.Setenv("RUNTIME_DIRECTORY", t.TempDir())
+	passed := listenOnLoopback(t)
+	if err := exportMetrics(t.Context(), "", []net.Listener{passed}, metricFiles{}, metrics.New("test"), slog.New(slog.DiscardHandler)); err != nil {
+		t.Fatal(err)
+	}
+	published, err := os.ReadFile(filepath.Join(os.Getenv("RUNTIME_DIRECTORY"), metricsAddressFile))
+	if !hasMetrics(t, passed.Addr()) || string(published) != passed.Addr().String()+"\n" {
+		t.Errorf("no metrics at the socket of systemd, or a wrong address: %q, %v", published, err)
+	}
+}
+
+// TestMetricsAtTakenPort: the daemon starts, and serves the metrics when the port is free, and only there.
+func TestMetricsAtTakenPort(t *testing.T) {
+	passed, other := listenOnLoopback(t), listenOnLoopback(t)
+	if err := exportMetrics(t.Context(), other.Addr().String(), []net.Listener{passed}, metricFiles{}, metrics.New("test"), slog.New(slog.DiscardHandler)); err != nil {
+		t.Fatal(err)
+	}
+	other.Close()
+	for deadline := time.Now().Add(time.Minute); !hasMetrics(t, other.Addr()); time.Sleep(50 * time.Millisecond) {
+		if time.Now().After(deadline) {
+			t.Fatal("no metrics after the port has become free")
+		}
+	}
+	if hasMetrics(t, passed.Addr()) {
+		t.Error("the default port has metrics, although the operator has chosen another address")
 	}
 }
 

@@ -150,24 +150,23 @@ func addHealthChecks(ctx context.Context, h handler, o followOptions, log *slog.
 }
 
 // serve answers health checks until ctx ends: by HTTP at the first address, and HAProxy's agent check
-// at the second. One of them may be "". It returns when it listens.
+// at the second. One of them may be "". It returns when it listens at each address that is available.
 func (h *healthResponder) serve(ctx context.Context, httpAddress, agentAddress string) error {
 	if httpAddress != "" {
-		l, err := listen(ctx, httpAddress, "health checks")
+		err := listen(ctx, httpAddress, "health checks", h.log, func(l net.Listener) {
+			serveHTTP(ctx, &fairListener{Listener: l, limit: maxBalancers}, h, h.log)
+		})
 		if err != nil {
 			return err
 		}
-		serveHTTP(ctx, &fairListener{Listener: l, limit: maxBalancers}, h, h.log)
 	}
-	if agentAddress != "" {
-		l, err := listen(ctx, agentAddress, "the agent check")
-		if err != nil {
-			return err
-		}
+	if agentAddress == "" {
+		return nil
+	}
+	return listen(ctx, agentAddress, "the agent check", h.log, func(l net.Listener) {
 		context.AfterFunc(ctx, func() { _ = l.Close() })
 		go h.serveAgentCheck(ctx, &fairListener{Listener: l, limit: maxBalancers})
-	}
-	return nil
+	})
 }
 
 // ServeHTTP answers like clustercheck: 200 if a load balancer should use this node, otherwise 503. At

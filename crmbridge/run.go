@@ -8,11 +8,14 @@ import (
 	"io"
 	"io/fs"
 	"log/slog"
+	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
+	"github.com/coreos/go-systemd/v22/activation"
 	"github.com/coreos/go-systemd/v22/daemon"
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -58,7 +61,8 @@ func (o *followOptions) addDaemonOptions(flags *pflag.FlagSet) {
 		"removed. Without this option, it is the directory in the environment variable STATE_DIRECTORY, which systemd sets, or "+
 		stateDirectory+".")
 	flags.StringVar(&o.metrics, "metrics", "", "The `ADDRESS` at which the daemon serves metrics for Prometheus: HOST:PORT or "+
-		"unix:PATH. See METRICS in crmbridge(8). Without this option, the daemon serves no metrics.")
+		"unix:PATH. See METRICS in crmbridge(8). Without this option, the daemon serves them at the port of "+
+		"holdfast-crmbridge.socket, 19202, to clients in private networks and in the network of a floating IP.")
 	flags.StringVar(&o.health, "health", "", "The `ADDRESS` at which the daemon answers HTTP health checks of load balancers: "+
 		"HOST:PORT or unix:PATH. See HEALTH CHECKS in crmbridge(8). Without this option, the daemon does not answer HTTP health checks.")
 	flags.StringVar(&o.agentCheck, "agent-check", "", "The `ADDRESS` at which the daemon answers the agent check of HAProxy: "+
@@ -101,8 +105,13 @@ in /etc/default/holdfast-crmbridge.`,
 }
 
 // recordToJournal follows the cluster, and writes events and records to the journal, until ctx
-// ends, which is no error. If o.metrics is set, it also serves metrics.
+// ends, which is no error. It also serves metrics.
 func recordToJournal(ctx context.Context, o followOptions, log *slog.Logger) error {
+	passed, err := activation.Listeners() // first, so that no other program inherits them
+	if err != nil {
+		return fmt.Errorf("take the sockets from systemd: %w", err)
+	}
+	passed = slices.DeleteFunc(passed, func(l net.Listener) bool { return l == nil }) // no stream socket
 	chain := chainFile(o.state)
 	newest, written := readNewestEntry(ctx, o.node, log)
 	since, err := lastEntryTime(chain, written)
@@ -114,19 +123,15 @@ func recordToJournal(ctx context.Context, o followOptions, log *slog.Logger) err
 		return err
 	}
 	defer w.Close()
-	var out output = w
-	if o.metrics != "" {
-		set := metrics.New(version)
-		if err := serveMetrics(ctx, o.metrics, metricFiles{check.ServerCertificate, backupstatus.StatusFile, verdict.File}, set, log); err != nil {
-			return err
-		}
-		out = countingOutput{w, set}
+	set := metrics.New(version)
+	if err := exportMetrics(ctx, o.metrics, passed, metricFiles{check.ServerCertificate, backupstatus.StatusFile, verdict.File}, set, log); err != nil {
+		return err
 	}
 	previous := observe.PreviousRun{End: since}
 	if !since.IsZero() {
 		previous.Record = readNewestRecord(ctx, o.node, log)
 	}
-	return followCluster(ctx, o, previous, out, log)
+	return followCluster(ctx, o, previous, countingOutput{w, set}, log)
 }
 
 // chainFile returns the path of the file in the state directory that identifies the newest journal
