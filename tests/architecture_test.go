@@ -24,8 +24,8 @@ const module = "holdfast/"
 // own layer and the lower ones.
 var layers = [][]string{
 	{"ocf", "cib", "packaging", "internal/program", "internal/proc", "internal/atomicfile", "internal/flock", "internal/stall", "internal/account", "internal/settings", "internal/sqltext", "internal/cli"},
-	{"internal/wsrep", "internal/fitness", "internal/link", "internal/bootstrap", "internal/nodestate", "internal/findings", "internal/verdict", "internal/slo", "internal/certificate", "internal/commitmark", "internal/backupstatus"},
-	{"internal/pacemaker", "internal/mariadb", "internal/ping", "internal/qb", "internal/corosync", "agents/internal"},
+	{"internal/wsrep", "internal/fitness", "internal/link", "internal/bootstrap", "internal/nodestate", "internal/findings", "internal/verdict", "internal/slo", "internal/certificate", "internal/commitmark", "internal/gtid", "internal/backupstatus"},
+	{"internal/pacemaker", "internal/mariadb", "internal/binlog", "internal/ping", "internal/qb", "internal/corosync", "agents/internal"},
 }
 
 // programs lists the packages of each program. A program may import the layers, and no other program.
@@ -42,7 +42,7 @@ const ioLayer = 2
 // purePackages make decisions and do no I/O, so that tests need no cluster.
 var purePackages = []string{
 	"internal/backup/catalog", "internal/bootstrap", "agents/ipaddr2/plan", "crmbridge/incident", "crmbridge/sla", "crmbridge/health",
-	"internal/fitness", "internal/link", "internal/findings", "internal/verdict", "internal/nodestate", "agents/takeover/decide", "internal/certificate", "internal/mariadb/options",
+	"internal/fitness", "internal/gtid", "internal/link", "internal/findings", "internal/verdict", "internal/nodestate", "agents/takeover/decide", "internal/certificate", "internal/mariadb/options",
 	"internal/cluster/state", "internal/cluster/step", "internal/cluster/plan", "internal/cluster/change", "internal/cluster/check", "internal/cluster/status",
 }
 

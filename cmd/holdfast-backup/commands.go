@@ -12,13 +12,13 @@ import (
 	"github.com/spf13/cobra"
 
 	"holdfast/internal/backup/archive"
-	"holdfast/internal/backup/binlog"
 	"holdfast/internal/backup/catalog"
 	"holdfast/internal/backup/maker"
 	"holdfast/internal/backup/node"
 	"holdfast/internal/backup/restore"
 	"holdfast/internal/backup/shortfall"
 	"holdfast/internal/backup/status"
+	"holdfast/internal/binlog"
 	"holdfast/internal/cli"
 	"holdfast/internal/program"
 )

@@ -4,7 +4,7 @@
 // This package has the command line. The parts are in internal/backup:
 //   - catalog decides, from the tags in the store: what is due, kept, restorable, or a problem
 //   - maker makes and proves a backup; compare finds the differences after a replay
-//   - archive stores the binary logs; binlog reads them; history joins those of all nodes; replay applies them
+//   - archive stores the binary logs; history joins those of all nodes; replay applies them
 //   - restore restores; transfer writes tables into the cluster; datadir replaces the directories of a server
 //   - shortfall turns what a restore lacks into a refusal or an exit status
 //   - status reports

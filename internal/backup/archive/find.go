@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"holdfast/internal/backup/binlog"
 	"holdfast/internal/backup/shortfall"
+	"holdfast/internal/binlog"
 )
 
 // FindStatements calls found with the statements of the cluster in the binary logs of this node

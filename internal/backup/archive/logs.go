@@ -7,13 +7,15 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
+	"strings"
 	"time"
 
-	"holdfast/internal/backup/binlog"
 	"holdfast/internal/backup/catalog"
 	"holdfast/internal/backup/disk"
 	"holdfast/internal/backup/node"
 	"holdfast/internal/backup/server"
+	"holdfast/internal/binlog"
 )
 
 // Archiver copies the binary logs of a node into the store.
@@ -32,12 +34,18 @@ const errNoLogs = unsuitableError("it does not run with the options of 80-binary
 // errPurged means that an archive has to be repeated.
 var errPurged = errors.New("the server deleted its oldest binary log while the binary logs were archived; run the command again")
 
+// isOwnLog reports whether the server has written a binary log. An SST can leave one of the donor, with its name and number.
+func isOwnLog(l server.Layout, file string) bool {
+	return strings.HasPrefix(filepath.Base(file), l.LogName+".")
+}
+
 // listLogs returns the paths of the binary logs, the oldest first.
 func listLogs(l server.Layout) ([]string, error) {
 	if l.Logs == "" {
 		return nil, errNoLogs
 	}
 	files, err := binlog.List(l.Logs)
+	files = slices.DeleteFunc(files, func(file string) bool { return !isOwnLog(l, file) })
 	if err == nil && len(files) == 0 {
 		err = fmt.Errorf("%s has no binary logs; if you have just enabled them, restart the server", l.Logs)
 	}
@@ -161,8 +169,11 @@ func (h Archiver) save(ctx context.Context, c catalog.Catalog, state server.LogS
 		return errPurged
 	}
 	excluded := []string{"*.index*", "*.idx", "*.state", "*~", server.OldLogs, disk.RestoreDirectory, "*.sst", ".snapshot"}
-	for _, file := range files[:first] {
-		excluded = append(excluded, filepath.Base(file))
+	all, _ := binlog.List(state.Logs) // listLogs has read the directory
+	for _, file := range all {
+		if !isOwnLog(state.Layout, file) || slices.Contains(files[:first], file) {
+			excluded = append(excluded, filepath.Base(file))
+		}
 	}
 	snapshot, err := h.Store.Save(ctx, state.Logs, h.Node, logs.Tags(), excluded...)
 	if err != nil {

@@ -8,10 +8,10 @@ import (
 	"testing"
 	"time"
 
-	"holdfast/internal/backup/binlog/binlogtest"
 	"holdfast/internal/backup/catalog"
 	"holdfast/internal/backup/node/nodetest"
 	"holdfast/internal/backup/server"
+	"holdfast/internal/binlog/binlogtest"
 )
 
 // TestRange: an archive must not claim transactions from before a time in which the server has not logged all.
@@ -70,6 +70,13 @@ func TestOutvotedServer(t *testing.T) {
 func TestArchivedFiles(t *testing.T) {
 	h, _ := nodetest.NewHost(t, `printf '%s\n' "$@" > arguments; [ $1 = snapshots ] && echo '[]' || echo '{"snapshot_id":"ab"}'`)
 	nodetest.WriteServerLogs(t, h)
+	layout, err := h.Server.ReadLayout(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := os.WriteFile(filepath.Join(layout.Logs, "holdfast-donor.000007"), nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
 	if err := (Archiver{Host: h}).ArchiveLogs(t.Context()); err != nil {
 		t.Fatal(err)
 	}
@@ -78,7 +85,7 @@ func TestArchivedFiles(t *testing.T) {
 		t.Fatal(err)
 	}
 	arguments := strings.Split(string(text), "\n")
-	for name, want := range map[string]bool{"holdfast.000001": false, "holdfast.index": true, "holdfast-20261221T120000Z": true, ".holdfast-inconsistent.sst": true} {
+	for name, want := range map[string]bool{"holdfast.000001": false, "holdfast-donor.000007": true, "holdfast.index": true, "holdfast-20261221T120000Z": true, ".holdfast-inconsistent.sst": true} {
 		isExcluded := false
 		for i, argument := range arguments {
 			matches, _ := filepath.Match(argument, name)

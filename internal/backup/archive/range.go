@@ -8,9 +8,9 @@ import (
 	"slices"
 	"time"
 
-	"holdfast/internal/backup/binlog"
 	"holdfast/internal/backup/catalog"
 	"holdfast/internal/backup/server"
+	"holdfast/internal/binlog"
 )
 
 // header is what the begin of a binary log states.

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strconv"
 	"time"
+
+	"holdfast/internal/gtid"
 )
 
 // Snapshot is a snapshot in the restic repository, as "restic snapshots --json" prints it.
@@ -241,7 +243,7 @@ func readBackup(s Snapshot, tags map[string]string) (Backup, error) {
 	b.ServerStarted, errs[3] = strconv.ParseInt(tags["started"], 10, 64)
 	b.Last, errs[5] = parsePosition(tags["last"])
 	if text := tags["gtid"]; text != "" {
-		b.GTID, errs[4] = ParseGTID(text)
+		b.GTID, errs[4] = gtid.Parse(text)
 	}
 	if err := errors.Join(errs[:]...); err != nil {
 		return b, fmt.Errorf("the snapshot %s has wrong tags: %w", s.ID, err)

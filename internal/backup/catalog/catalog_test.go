@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"holdfast/internal/gtid"
 )
 
 // day returns a time: day 1.5 is noon on the first day.
@@ -62,7 +64,7 @@ func storeAt(t *testing.T, text string, now time.Time) Catalog {
 			continue
 		}
 		if node, span, ok := strings.Cut(rest, ":"); ok {
-			l := Logs{Cluster: cluster, Time: day(n), From: GTID{1, 1, 0}, To: GTID{1, 1, 0}}
+			l := Logs{Cluster: cluster, Time: day(n), From: GTID{Domain: 1, Server: 1, Seqno: 0}, To: GTID{Domain: 1, Server: 1, Seqno: 0}}
 			if _, err := fmt.Sscanf(span, "%d-%d", &l.From.Seqno, &l.To.Seqno); err != nil {
 				t.Fatalf("%q: %v", word, err)
 			}
@@ -71,7 +73,7 @@ func storeAt(t *testing.T, text string, now time.Time) Catalog {
 			continue
 		}
 		b := Backup{
-			ID: word, Begun: day(n), Cluster: cluster, Seqno: 7, GTID: GTID{1, 1, uint64(100 * n)},
+			ID: word, Begun: day(n), Cluster: cluster, Seqno: 7, GTID: GTID{Domain: 1, Server: 1, Seqno: uint64(100 * n)},
 			LSN: "53", ServerStarted: 1000, Version: "10.11.19",
 		}
 		rest, named, _ := strings.Cut(rest, "/")
@@ -102,7 +104,7 @@ func storeAt(t *testing.T, text string, now time.Time) Catalog {
 func TestRead(t *testing.T) {
 	t.Parallel()
 	want := Backup{
-		ID: "b", Node: "db2", Begun: day(1.5).Local(), Time: day(2), Size: 4711, Cluster: "c", Seqno: 12, GTID: GTID{1, 1, 9}, LSN: "53679",
+		ID: "b", Node: "db2", Begun: day(1.5).Local(), Time: day(2), Size: 4711, Cluster: "c", Seqno: 12, GTID: GTID{Domain: 1, Server: 1, Seqno: 9}, LSN: "53679",
 		ServerStarted: 1700000000, Version: "10.11.19", snapshots: []string{"1", "2"},
 		Proof: Proof{Time: day(3), Counted: 5, Tables: 6, Problem: "one; two"},
 	}
@@ -261,8 +263,8 @@ func TestChoose(t *testing.T) {
 		{time.Time{}, GTID{}, "2inc"},
 		{day(9), GTID{}, "2inc"},
 		{day(2), GTID{}, "1full"},
-		{time.Time{}, GTID{1, 1, 200}, "1full"},
-		{time.Time{}, GTID{1, 1, 201}, "2inc"},
+		{time.Time{}, GTID{Domain: 1, Server: 1, Seqno: 200}, "1full"},
+		{time.Time{}, GTID{Domain: 1, Server: 1, Seqno: 201}, "2inc"},
 		{day(1), GTID{}, ""},
 	} {
 		if b, err := c.Choose(test.before, test.gtid); b.ID != test.want || (err == nil) != (test.want != "") {
@@ -312,14 +314,14 @@ func TestStatus(t *testing.T) {
 
 func TestGTID(t *testing.T) {
 	t.Parallel()
-	if g, err := FindGTID("11-1-7,1-1-4711", 1); err != nil || g.String() != "1-1-4711" || g.Before().String() != "1-1-4710" {
+	if g, err := gtid.Find("11-1-7,1-1-4711", 1); err != nil || g.String() != "1-1-4711" || g.Before().String() != "1-1-4710" {
 		t.Errorf("%v, %v", g, err)
 	}
-	if g, err := FindGTID("", 1); err != nil || !g.IsZero() {
+	if g, err := gtid.Find("", 1); err != nil || !g.IsZero() {
 		t.Errorf("empty list: %v, %v", g, err)
 	}
 	for _, text := range []string{"", "1-1", "1-1-x", "1-1-1-1", "4294967296-1-1"} {
-		if _, err := ParseGTID(text); err == nil {
+		if _, err := gtid.Parse(text); err == nil {
 			t.Errorf("%q is accepted", text)
 		}
 	}

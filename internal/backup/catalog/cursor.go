@@ -3,24 +3,18 @@ package catalog
 import (
 	"cmp"
 	"errors"
-	"fmt"
 	"math"
 	"strconv"
 	"strings"
+
+	"holdfast/internal/gtid"
 )
 
-// Position is a transaction in the binary logs of one node.
-//
-// Each node counts the numbers of its GTIDs by itself, and the numbers of healthy nodes can drift apart, for example
-// if a statement fails before all servers restart. Galera's seqno is the same on all nodes, but the logs have it only
-// for a transaction that changes rows.
-type Position struct {
-	Number uint64
-	Seqno  int64 // 0: unknown
-}
-
-// String returns the value of a tag.
-func (p Position) String() string { return fmt.Sprintf("%d:%d", p.Number, p.Seqno) }
+// GTID and Position name the transactions of backups and archives.
+type (
+	GTID     = gtid.GTID
+	Position = gtid.Position
+)
 
 // parsePosition reads the value of a tag; "" is the zero Position.
 func parsePosition(text string) (p Position, err error) {

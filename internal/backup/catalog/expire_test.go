@@ -131,8 +131,8 @@ func TestGapOutlivesRetention(t *testing.T) {
 func TestRenumberedLogsCoverNothing(t *testing.T) {
 	t.Parallel()
 	logs := []Logs{
-		{Snapshot: "before", From: GTID{1, 1, 4}, To: GTID{1, 1, 6}, First: Position{5, 105}, Last: Position{6, 106}},
-		{Snapshot: "after", From: GTID{1, 1, 3}, To: GTID{1, 1, 9}, First: Position{4, 110}, Last: Position{9, 115}},
+		{Snapshot: "before", From: GTID{Domain: 1, Server: 1, Seqno: 4}, To: GTID{Domain: 1, Server: 1, Seqno: 6}, First: Position{Number: 5, Seqno: 105}, Last: Position{Number: 6, Seqno: 106}},
+		{Snapshot: "after", From: GTID{Domain: 1, Server: 1, Seqno: 3}, To: GTID{Domain: 1, Server: 1, Seqno: 9}, First: Position{Number: 4, Seqno: 110}, Last: Position{Number: 9, Seqno: 115}},
 	}
 	if covering := coveringLogs(logs); len(covering) != 2 {
 		t.Errorf("keeps %v, want both", covering)

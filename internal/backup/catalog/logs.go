@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strconv"
 	"time"
+
+	"holdfast/internal/gtid"
 )
 
 // Logs are an archive of the binary logs of one node. The server has logged all the time from From
@@ -47,9 +49,9 @@ func readLogs(s Snapshot, tags map[string]string) (Logs, error) {
 		l.Time = time.Unix(until, 0)
 	}
 	if text := tags["from"]; text != "" {
-		l.From, errs[1] = ParseGTID(text)
+		l.From, errs[1] = gtid.Parse(text)
 	}
-	l.To, errs[2] = ParseGTID(tags["to"])
+	l.To, errs[2] = gtid.Parse(tags["to"])
 	l.Last, errs[3] = parsePosition(tags["last"])
 	l.Applied, errs[4] = parsePosition(tags["applied"])
 	l.First, errs[5] = parsePosition(tags["first"])

@@ -8,7 +8,7 @@ import (
 )
 
 // to returns the target with this last transaction.
-func to(number uint64) Target { return Target{To: Cursor{GTID: GTID{1, 1, number}}} }
+func to(number uint64) Target { return Target{To: Cursor{GTID: GTID{Domain: 1, Server: 1, Seqno: number}}} }
 
 func TestRoute(t *testing.T) {
 	t.Parallel()
@@ -24,7 +24,7 @@ func TestRoute(t *testing.T) {
 		{"to the position of the backup", "1full", to(100), ""},
 		{"each node has only a part of the logs", "1full 2db1:0-150 3db2:140-260 4db3:250-400", to(390), "db1:100-150 db2:150-260 db3:260-390"},
 		{"to a position before the backup", "1full 2db1:0-200", to(99), "choose an older backup"},
-		{"another domain", "1full 2db1:0-200", Target{To: Cursor{GTID: GTID{11, 1, 150}}}, "whose GTIDs begin with 1-"},
+		{"another domain", "1full 2db1:0-200", Target{To: Cursor{GTID: GTID{Domain: 11, Server: 1, Seqno: 150}}}, "whose GTIDs begin with 1-"},
 		{"not archived yet", "1full 2db1:0-150", to(390), "end at 1-1-150, before 1-1-390"},
 		{"time that is not archived yet", "1full 2db1:0-150", Target{Before: day(3)}, "the store has the transactions until"},
 		{"gap", gap, to(390), "gap after 1-1-150 (those of db1 begin anew after 1-1-160"},

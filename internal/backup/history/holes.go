@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
-	"holdfast/internal/backup/binlog"
 	"holdfast/internal/backup/catalog"
+	"holdfast/internal/binlog"
 )
 
 // candidate is the next transaction of a source.

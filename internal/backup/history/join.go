@@ -10,9 +10,9 @@ import (
 	"slices"
 	"time"
 
-	"holdfast/internal/backup/binlog"
 	"holdfast/internal/backup/catalog"
 	"holdfast/internal/backup/shortfall"
+	"holdfast/internal/binlog"
 )
 
 // Join writes the transactions that lead from a backup to a target into a directory, which it empties first. It

@@ -13,10 +13,10 @@ import (
 	"time"
 	"unicode"
 
-	"holdfast/internal/backup/binlog"
-	"holdfast/internal/backup/binlog/binlogtest"
 	"holdfast/internal/backup/catalog"
 	"holdfast/internal/backup/store"
+	"holdfast/internal/binlog"
+	"holdfast/internal/binlog/binlogtest"
 )
 
 // directories is a store whose snapshots are directories.

@@ -6,7 +6,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"holdfast/internal/backup/binlog"
+	"holdfast/internal/binlog"
 )
 
 // fileSize is the size from which the next transaction begins a new file. A file is a step of the progress.

@@ -12,9 +12,9 @@ import (
 	"testing"
 	"time"
 
-	"holdfast/internal/backup/binlog"
-	"holdfast/internal/backup/binlog/binlogtest"
 	"holdfast/internal/backup/catalog"
+	"holdfast/internal/binlog"
+	"holdfast/internal/binlog/binlogtest"
 )
 
 // simulatedNode counts GTIDs, and logs, as a server does.

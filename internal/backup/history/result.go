@@ -7,9 +7,9 @@ import (
 	"slices"
 	"time"
 
-	"holdfast/internal/backup/binlog"
 	"holdfast/internal/backup/catalog"
 	"holdfast/internal/backup/shortfall"
+	"holdfast/internal/binlog"
 )
 
 // Result describes the joined transactions.

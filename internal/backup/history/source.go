@@ -11,9 +11,9 @@ import (
 	"slices"
 	"time"
 
-	"holdfast/internal/backup/binlog"
 	"holdfast/internal/backup/catalog"
 	"holdfast/internal/backup/store"
+	"holdfast/internal/binlog"
 )
 
 // Store is the part of the backup store that has the files of the archives.

@@ -10,12 +10,12 @@ import (
 	"time"
 
 	"holdfast/internal/backup/archive"
-	"holdfast/internal/backup/binlog"
 	"holdfast/internal/backup/catalog"
 	"holdfast/internal/backup/cluster"
 	"holdfast/internal/backup/disk"
 	"holdfast/internal/backup/node"
 	"holdfast/internal/backup/server"
+	"holdfast/internal/binlog"
 )
 
 // Maker makes and proves backups on a node.

@@ -9,12 +9,12 @@ import (
 	"fmt"
 	"os"
 
-	"holdfast/internal/backup/binlog"
 	"holdfast/internal/backup/catalog"
 	"holdfast/internal/backup/disk"
 	"holdfast/internal/backup/history"
 	"holdfast/internal/backup/node"
 	"holdfast/internal/backup/scratch"
+	"holdfast/internal/binlog"
 )
 
 // Player replays binary logs on a node.

@@ -8,10 +8,10 @@ import (
 	"slices"
 	"time"
 
-	"holdfast/internal/backup/binlog"
 	"holdfast/internal/backup/catalog"
 	"holdfast/internal/backup/server"
 	"holdfast/internal/backup/shortfall"
+	"holdfast/internal/binlog"
 	"holdfast/internal/bootstrap"
 	"holdfast/internal/sqltext"
 	"holdfast/internal/wsrep"

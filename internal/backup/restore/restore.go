@@ -21,6 +21,7 @@ import (
 	"holdfast/internal/backup/scratch"
 	"holdfast/internal/backup/shortfall"
 	"holdfast/internal/backup/transfer"
+	"holdfast/internal/gtid"
 )
 
 // Restorer restores data on a node.
@@ -49,11 +50,11 @@ func ParsePoint(text string) (p Point, err error) {
 	if _, err := time.Parse(time.DateOnly, text); err == nil {
 		return p, fmt.Errorf("%s has no time of day; write for example \"%s 14:00:00\"", text, text)
 	}
-	gtid := text
+	name := text
 	if node, rest, ok := strings.Cut(text, ":"); ok {
-		p.Node, gtid = node, rest
+		p.Node, name = node, rest
 	}
-	if p.Transaction, err = catalog.ParseGTID(gtid); err != nil {
+	if p.Transaction, err = gtid.Parse(name); err != nil {
 		return p, fmt.Errorf("%q is neither a time, such as \"2026-12-31 14:00:00\", nor a GTID, such as 0-1-4711", text)
 	}
 	if p.Transaction.Before().IsZero() {

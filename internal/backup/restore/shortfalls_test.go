@@ -9,12 +9,12 @@ import (
 	"testing"
 	"time"
 
-	"holdfast/internal/backup/binlog"
 	"holdfast/internal/backup/catalog"
 	"holdfast/internal/backup/datadir"
 	"holdfast/internal/backup/history"
 	"holdfast/internal/backup/node/nodetest"
 	"holdfast/internal/backup/shortfall"
+	"holdfast/internal/binlog"
 	"holdfast/internal/cli"
 )
 

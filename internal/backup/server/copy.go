@@ -13,6 +13,7 @@ import (
 
 	"holdfast/internal/backup/catalog"
 	"holdfast/internal/backup/disk"
+	"holdfast/internal/gtid"
 	"holdfast/internal/program"
 )
 
@@ -94,8 +95,8 @@ func (c Client) CopyData(ctx context.Context, dir string, l Layout, b *catalog.B
 		return err
 	}
 	counts := counter.result()
-	gtid, err := catalog.FindGTID(counts.gtids, l.Domain)
-	if err != nil || counts.seqno != b.Seqno || l.Logs != "" && gtid != b.GTID {
+	logged, err := gtid.Find(counts.gtids, l.Domain)
+	if err != nil || counts.seqno != b.Seqno || l.Logs != "" && logged != b.GTID {
 		return errors.New("the rows of the server could not be counted at the end of the copy, so the copy cannot be proven; run the command again")
 	}
 	m.Tables, m.Rows = intersection(before, counts.tables), counts.rows
@@ -189,7 +190,7 @@ func readPosition(dir string, l Layout, b *catalog.Backup) error {
 		return err
 	}
 	fields := strings.Split(strings.TrimSpace(binlog), "\t") // file, offset, GTIDs
-	if b.GTID, err = catalog.FindGTID(fields[len(fields)-1], l.Domain); err != nil {
+	if b.GTID, err = gtid.Find(fields[len(fields)-1], l.Domain); err != nil {
 		return fmt.Errorf("read the position (LSN, GTID) of the backup: %w", err)
 	}
 	return nil

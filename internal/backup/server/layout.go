@@ -22,6 +22,7 @@ type Layout struct {
 	Datadir string
 	Outside string // a setting with another directory than datadir, whose files a restore cannot replace
 	Logs    string // directory of the binary logs; "": there are none that are suitable for recovery
+	LogName string // of the binary logs, before the number
 	Domain  uint32 // of the transactions of the cluster
 	// HasKeyFile is true if the server has a file with the keys of encrypted tables.
 	HasKeyFile bool
@@ -88,7 +89,7 @@ func NewLayout(values map[string]string) (Layout, error) {
 	hasAll := options.IsOn(values["wsrep_gtid_mode"]) && options.IsOn(values["log_slave_updates"])
 	if domain, err := strconv.ParseUint(values["wsrep_gtid_domain_id"], 10, 32); err == nil && hasAll && filepath.IsAbs(base) &&
 		!contains(l.Datadir, logs) && !contains(logs, l.Datadir) {
-		l.Logs, l.Domain = logs, uint32(domain)
+		l.Logs, l.LogName, l.Domain = logs, strings.TrimSuffix(filepath.Base(base), filepath.Ext(base)), uint32(domain)
 	}
 	return l, nil
 }

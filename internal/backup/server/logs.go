@@ -9,6 +9,7 @@ import (
 
 	"holdfast/internal/backup/catalog"
 	"holdfast/internal/bootstrap"
+	"holdfast/internal/gtid"
 )
 
 // LogState is what an archive of the binary logs needs from the server. The server need not run.
@@ -82,9 +83,9 @@ func (s *LogState) parse(rows [][]string) (err error) {
 		s.Obstacle = "it filters them with binlog_do_db or binlog_ignore_db (" + only + ignored + ")"
 	}
 	seqno, _ := strconv.ParseInt(rows[0][1], 10, 64) // without it, the archive only has less evidence
-	if counted, err := catalog.ParseGTID(rows[1][1]); err == nil && seqno > 0 && !s.Time.IsZero() {
+	if counted, err := gtid.Parse(rows[1][1]); err == nil && seqno > 0 && !s.Time.IsZero() {
 		s.Applied = catalog.Position{Number: counted.Seqno, Seqno: seqno}
 	}
-	s.Logged, err = catalog.FindGTID(rows[2][1], s.Domain)
+	s.Logged, err = gtid.Find(rows[2][1], s.Domain)
 	return err
 }

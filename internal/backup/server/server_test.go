@@ -19,7 +19,7 @@ func TestLayout(t *testing.T) {
 		"datadir": "/srv/mysql/", "log_bin": "ON", "log_bin_basename": "/srv/binlog/holdfast", "log_slave_updates": "ON", "wsrep_gtid_mode": "ON",
 		"wsrep_gtid_domain_id": "1", "innodb_log_group_home_dir": "./",
 	}
-	want := Layout{Datadir: "/srv/mysql", Logs: "/srv/binlog", Domain: 1}
+	want := Layout{Datadir: "/srv/mysql", Logs: "/srv/binlog", LogName: "holdfast", Domain: 1}
 	for _, values := range []map[string]string{options.ParseTable(help), running} {
 		if l, err := NewLayout(values); err != nil || l != want {
 			t.Errorf("%+v, %v; want %+v", l, err, want)

@@ -37,3 +37,12 @@ func spellings(name string) []string {
 	}
 	return names
 }
+
+// logName returns the name of the binary logs of a node. Logs that 80-binary-logs.cnf has begun keep theirs, because the
+// server would forget them under a new one. The server cuts a name at its last dot.
+func logName(o *state.Observation) string {
+	if o.Exists("/var/lib/mysql-binlog/holdfast.index") {
+		return "holdfast"
+	}
+	return "holdfast-" + strings.ReplaceAll(o.Node, ".", "_")
+}

@@ -24,9 +24,9 @@ func prepare(t *testing.T, m *statetest.Machine, settings ...string) *state.Obse
 
 func TestDefaultsGiveWayToTheOperator(t *testing.T) {
 	for _, test := range []struct{ line, name, want string }{
-		{"", "log_bin", "/var/lib/mysql-binlog/holdfast"},
+		{"", "log_bin", "/var/lib/mysql-binlog/holdfast-db1"},
 		{"log-bin=/srv/logs/db", "log_bin", "/srv/logs/db"},
-		{"log_bin_index=/srv/index", "log_bin", "/var/lib/mysql-binlog/holdfast"},
+		{"log_bin_index=/srv/index", "log_bin", "/var/lib/mysql-binlog/holdfast-db1"},
 		{"server_id=7", "server_id", "7"},
 		{"server_id=1", "server_id", "1"},
 		{"log_bin_trust_function_creators=0", "log_bin_trust_function_creators", "0"},
@@ -61,6 +61,7 @@ func TestReleasedBinaryLogsStay(t *testing.T) {
 	}
 	m := statetest.New(t)
 	m.Write(strings.Replace(statetest.LaterFile, "local", "binary-logs", 1), string(text))
+	m.Write("/var/lib/mysql-binlog/holdfast.index", "/var/lib/mysql-binlog/holdfast.000001\n")
 	o := prepare(t, m)
 	if len(o.OperatorOptions()) == 0 {
 		t.Fatal("the file has no options")

@@ -76,7 +76,7 @@ func NewOptionFile(s config.Settings, o *state.Observation, step string) string 
 		template = WithoutMode(template)
 	}
 	text := strings.NewReplacer(
-		"@CLUSTER_NAME@", s.Name, "@NODE_NAME@", node.Name, "@NODE_ADDRESS@", node.GaleraHost(), "@CLUSTER_ADDRESS@", s.GaleraAddress(),
+		"@CLUSTER_NAME@", s.Name, "@NODE_NAME@", node.Name, "@LOG_NAME@", logName(o), "@NODE_ADDRESS@", node.GaleraHost(), "@CLUSTER_ADDRESS@", s.GaleraAddress(),
 		"@LISTEN_ADDRESS@", listen, "@ENCRYPTION@", tls, "@ENCRYPTION_STEP@", step, "@TRANSFER_ENCRYPTION@", transfers+plainTransfers, "@CLIENT_TLS@\n", clients,
 		"@SUSPECT@", GaleraDuration(suspect), "@INACTIVE@", GaleraDuration(3*suspect), "@INSTALL@", GaleraDuration(2*suspect),
 		"@KEEPALIVE@", GaleraDuration(min(max(s.SuspectTimeout/5, 100), 1000)), "@CHECK@", GaleraDuration(min(max(s.SuspectTimeout/10, 30), 500)),

@@ -1,4 +1,6 @@
-package catalog
+// Package gtid has the names of transactions in binary logs, and decides which logs a replica may read. DESIGN.md has the
+// argument.
+package gtid
 
 import (
 	"fmt"
@@ -13,8 +15,8 @@ type GTID struct {
 	Seqno          uint64
 }
 
-// ParseGTID reads DOMAIN-SERVER-SEQNO, for example 1-1-4711.
-func ParseGTID(text string) (GTID, error) {
+// Parse reads DOMAIN-SERVER-SEQNO, for example 1-1-4711.
+func Parse(text string) (GTID, error) {
 	parts := strings.Split(text, "-")
 	if len(parts) != 3 {
 		return GTID{}, fmt.Errorf("%q is not a GTID, such as 1-1-4711", text)
@@ -30,14 +32,14 @@ func ParseGTID(text string) (GTID, error) {
 	return GTID{uint32(numbers[0]), uint32(numbers[1]), numbers[2]}, nil
 }
 
-// FindGTID returns the GTID of a domain in a list like that of @@gtid_binlog_pos; the zero GTID if
+// Find returns the GTID of a domain in a list like that of @@gtid_binlog_pos; the zero GTID if
 // the list has none.
-func FindGTID(list string, domain uint32) (GTID, error) {
+func Find(list string, domain uint32) (GTID, error) {
 	for text := range strings.SplitSeq(list, ",") {
 		if text = strings.TrimSpace(text); text == "" {
 			continue
 		}
-		g, err := ParseGTID(text)
+		g, err := Parse(text)
 		if err != nil || g.Domain == domain {
 			return g, err
 		}
@@ -70,10 +72,23 @@ func (g GTID) On(node, own string) string {
 	return node + ":" + g.String()
 }
 
-// String returns the text that [ParseGTID] reads; "" for the zero GTID.
+// String returns the text that [Parse] reads; "" for the zero GTID.
 func (g GTID) String() string {
 	if g == (GTID{}) {
 		return ""
 	}
 	return fmt.Sprintf("%d-%d-%d", g.Domain, g.Server, g.Seqno)
 }
+
+// Position is a transaction in the binary logs of one node.
+//
+// Each node counts the numbers of its GTIDs by itself, and the numbers of healthy nodes can drift apart, for example
+// if a statement fails before all servers restart. Galera's seqno is the same on all nodes, but the logs have it only
+// for a transaction that changes rows.
+type Position struct {
+	Number uint64
+	Seqno  int64 // 0: unknown
+}
+
+// String returns NUMBER:SEQNO.
+func (p Position) String() string { return fmt.Sprintf("%d:%d", p.Number, p.Seqno) }

@@ -16,7 +16,7 @@ import (
 	"strings"
 	"time"
 
-	"holdfast/internal/backup/catalog"
+	"holdfast/internal/gtid"
 )
 
 // The types of the events that matter here, from log_event.h of MariaDB.
@@ -58,16 +58,16 @@ type Event struct {
 	Time   time.Time
 	offset int64 // of its begin in the file
 
-	GTID         catalog.GTID   // of a gtidEvent
-	isStandalone bool           // of a gtidEvent: one statement follows, and no commit
-	list         []catalog.GTID // of a gtidListEvent
-	xid          int64          // of an xidEvent
-	raw          []byte         // of a formatEvent: all its bytes
-	isFirst      bool           // of a formatEvent: the server had just started
-	database     string         // the default database of a queryEvent, or the database of a tableEvent
-	table        string         // of a tableEvent
-	text         string         // of a statement
-	duration     time.Duration  // of a queryEvent, whose time is that of its begin
+	GTID         gtid.GTID     // of a gtidEvent
+	isStandalone bool          // of a gtidEvent: one statement follows, and no commit
+	list         []gtid.GTID   // of a gtidListEvent
+	xid          int64         // of an xidEvent
+	raw          []byte        // of a formatEvent: all its bytes
+	isFirst      bool          // of a formatEvent: the server had just started
+	database     string        // the default database of a queryEvent, or the database of a tableEvent
+	table        string        // of a tableEvent
+	text         string        // of a statement
+	duration     time.Duration // of a queryEvent, whose time is that of its begin
 }
 
 // isBetweenTransactions reports whether the event cannot belong to the transaction before it.
@@ -202,10 +202,10 @@ func (e *Event) parse(content []byte, server uint32) {
 	switch {
 	case e.kind == gtidEvent && len(content) >= 13:
 		e.isStandalone = content[12]&1 != 0
-		e.GTID = catalog.GTID{Domain: number.Uint32(content[8:]), Server: server, Seqno: number.Uint64(content)}
+		e.GTID = gtid.GTID{Domain: number.Uint32(content[8:]), Server: server, Seqno: number.Uint64(content)}
 	case e.kind == gtidListEvent && len(content) >= 4:
 		for entry := content[4:]; len(entry) >= 16; entry = entry[16:] {
-			e.list = append(e.list, catalog.GTID{Domain: number.Uint32(entry), Server: number.Uint32(entry[4:]), Seqno: number.Uint64(entry[8:])})
+			e.list = append(e.list, gtid.GTID{Domain: number.Uint32(entry), Server: number.Uint32(entry[4:]), Seqno: number.Uint64(entry[8:])})
 		}
 	case e.kind == xidEvent && len(content) >= 8:
 		e.xid = int64(number.Uint64(content))

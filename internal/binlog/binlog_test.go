@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"holdfast/internal/backup/binlog/binlogtest"
+	"holdfast/internal/binlog/binlogtest"
 )
 
 // readAll returns the header and the transactions of a file, in the words of binlogtest.Parse.

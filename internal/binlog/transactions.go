@@ -10,12 +10,12 @@ import (
 	"os"
 	"time"
 
-	"holdfast/internal/backup/catalog"
+	"holdfast/internal/gtid"
 )
 
 // Transaction is a complete transaction in a binary log.
 type Transaction struct {
-	GTID catalog.GTID
+	GTID gtid.GTID
 	Time time.Time
 	// Seqno is Galera's position of the transaction, which the server writes into the event that commits it.
 	// It is 0 if there is no such event, as for DDL.
@@ -31,12 +31,12 @@ func (t Transaction) String() string {
 	if t.Time.IsZero() {
 		return t.GTID.String()
 	}
-	return t.GTID.String() + " of " + catalog.FormatTime(t.Time)
+	return t.GTID.String() + " of " + t.Time.Local().Format(time.DateTime+" MST")
 }
 
 // Position returns the number and the seqno of the transaction.
-func (t Transaction) Position() catalog.Position {
-	return catalog.Position{Number: t.GTID.Seqno, Seqno: t.Seqno}
+func (t Transaction) Position() gtid.Position {
+	return gtid.Position{Number: t.GTID.Seqno, Seqno: t.Seqno}
 }
 
 // IsSame reports whether two transactions, of any logs, have the same seqno, or are the same DDL statement at the same time.
@@ -48,7 +48,7 @@ func (t Transaction) IsSame(other Transaction) bool {
 type Reader struct {
 	// From is the last transaction that the server had logged before it began the file. Its number is 0
 	// if there was none.
-	From catalog.GTID
+	From gtid.GTID
 	// Created is when the server began the file, and IsFirst is true if it had just started.
 	Created time.Time
 	IsFirst bool
@@ -141,7 +141,7 @@ func ReadTransactions(ctx context.Context, path string, domain uint32, found fun
 }
 
 // ReadFirst returns the first transaction in files, and the first one that has a seqno; zero if there is none.
-func ReadFirst(ctx context.Context, files []string, domain uint32) (first Transaction, withSeqno catalog.Position, err error) {
+func ReadFirst(ctx context.Context, files []string, domain uint32) (first Transaction, withSeqno gtid.Position, err error) {
 	for i := 0; i < len(files) && withSeqno.Seqno == 0 && err == nil; i++ {
 		err = ReadTransactions(ctx, files[i], domain, func(t Transaction) bool {
 			if first.GTID.IsZero() {
@@ -157,7 +157,7 @@ func ReadFirst(ctx context.Context, files []string, domain uint32) (first Transa
 }
 
 // ReadLast returns the last transaction in files up to a number, and the last one that has a seqno; zero if there is none.
-func ReadLast(ctx context.Context, files []string, domain uint32, upTo uint64) (last Transaction, withSeqno catalog.Position, err error) {
+func ReadLast(ctx context.Context, files []string, domain uint32, upTo uint64) (last Transaction, withSeqno gtid.Position, err error) {
 	for i := len(files) - 1; i >= 0 && withSeqno.Seqno == 0 && err == nil; i-- {
 		err = ReadTransactions(ctx, files[i], domain, func(t Transaction) bool {
 			if t.GTID.Seqno > upTo {

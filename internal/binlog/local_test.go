@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"holdfast/internal/backup/binlog/binlogtest"
+	"holdfast/internal/binlog/binlogtest"
 )
 
 // TestLocalChanges reads logs of the GTID domain 1 as those of a cluster with the domain 0. A line with "rows" changes
