@@ -49,6 +49,10 @@ func TestAlertRules(t *testing.T) {
 		series[name] = values
 		return series
 	}
+	disk := func(free string) map[string]string {
+		const name = `12 ha_cluster_node_disk_%s_bytes ,node="db3",directory="/d"`
+		return map[string]string{fmt.Sprintf(name, "size"): "100x300", fmt.Sprintf(name, "free"): free + "x300", fmt.Sprintf(name, "binary_log"): never}
+	}
 	var tests []object
 	for _, test := range []struct {
 		name, at string
@@ -74,6 +78,9 @@ func TestAlertRules(t *testing.T) {
 		{"link", "2m", map[string]string{`1 ha_cluster_node_link_problem ,node="db3"`: always}, "BadLink:warning"},
 		{"certificate for 31 days", "20m", map[string]string{`1 ha_cluster_node_certificate_expiry ,node="db3"`: "2678400x300"}, ""},
 		{"certificate for 29 days", "20m", map[string]string{`1 ha_cluster_node_certificate_expiry ,node="db3"`: "2505600x300"}, "CertificateExpires:warning"},
+		{"disk at 79%", "2m", disk("21"), ""},
+		{"disk at 80%", "2m", disk("20"), "DiskFillsUp:warning"},
+		{"disk at 95%", "2m", disk("5"), "DiskFillsUp:warning DiskAlmostFull:critical"},
 		{"backup", "20m", map[string]string{"123 ha_cluster_backup_cluster_problems": always}, "BackupProblem:warning"},
 	} {
 		series := map[string]string{}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"holdfast/crmbridge/incident"
+	"holdfast/internal/findings"
 	"holdfast/internal/verdict"
 	"holdfast/tests/golden"
 )
@@ -45,6 +46,7 @@ func TestPage(t *testing.T) {
 		Nodes: []verdict.Node{
 			{Name: "db1", Role: verdict.Promoted, Fitness: "good", Vote: verdict.ByServer, Fencing: verdict.FencingReady, Queue: new(int64(7)), CertificateEnd: end.At},
 			{Name: "db2", Role: verdict.Unclean, Vote: verdict.NoVote, Fencing: verdict.FencingFailed, LinkProblem: "it loses packets"},
+			{Name: "db3", Role: verdict.Standby, Disks: []findings.Disk{{Directory: "/var/lib/mysql", Size: 900, Free: 400, Logs: 100}}},
 		},
 	})
 	var out bytes.Buffer

@@ -25,6 +25,7 @@ func (p page) writeVerdict(v verdict.Verdict) {
 	p.writeGauge("ha_cluster_warnings", "Number of warnings.", float64(len(v.Warnings)))
 	p.writeGauge("ha_cluster_backup_cluster_problems", "Number of problems of the backups, according to the node with the newest information.", float64(v.BackupProblems))
 	p.writeNodes(v.Nodes)
+	p.writeDisks(v.Nodes)
 	holders, successors := map[labels]float64{}, map[labels]float64{}
 	for _, ip := range v.FloatingIPs {
 		for _, n := range v.Nodes {
@@ -62,6 +63,19 @@ func (p page) writeNodes(nodes []verdict.Node) {
 	p.writeGauges("ha_cluster_node_queue", "Number of write-sets that each server has received, but not applied.", queues, "node")
 	p.writeGauges("ha_cluster_node_link_problem", "1 if the link of the node loses packets.", links, "node")
 	p.writeGauges("ha_cluster_node_certificate_expiry", "Unix time at which the first certificate of each node expires.", ends, "node")
+}
+
+func (p page) writeDisks(nodes []verdict.Node) {
+	sizes, free, logs := map[labels]float64{}, map[labels]float64{}, map[labels]float64{}
+	for _, n := range nodes {
+		for _, disk := range n.Disks {
+			l := labels{n.Name, disk.Directory}
+			sizes[l], free[l], logs[l] = float64(disk.Size), float64(disk.Free), float64(disk.Logs)
+		}
+	}
+	p.writeGauges("ha_cluster_node_disk_size_bytes", "Size of each file system with the data or the binary logs.", sizes, "node", "directory")
+	p.writeGauges("ha_cluster_node_disk_free_bytes", "Free space of that file system.", free, "node", "directory")
+	p.writeGauges("ha_cluster_node_disk_binary_log_bytes", "Size of the binary logs on that file system.", logs, "node", "directory")
 }
 
 func (p page) writeGauge(name, help string, value float64) {

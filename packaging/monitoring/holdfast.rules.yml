@@ -30,7 +30,25 @@ groups:
         annotations:
           summary: The fencing of {{ $labels.node }} has failed, so Pacemaker recovers no server.
           description: Repair the fence device. Or switch the node off, and then run pcs stonith confirm {{ $labels.node }}.
+      # All nodes write the same, so their disks fill up together, and no failover helps.
+      - alert: HoldfastDiskAlmostFull
+        expr: min by (job, cluster, node, directory) (ha_cluster_node_disk_free_bytes / ha_cluster_node_disk_size_bytes) <= 0.05
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: The disk of {{ $labels.directory }} on {{ $labels.node }} has only {{ $value | humanizePercentage }} free, so writes may stop soon.
+          description: holdfast-cluster status has the share of the binary logs, and the command that deletes old ones safely. Do not delete them by hand.
 
+      # The value is the share of the binary logs.
+      - alert: HoldfastDiskFillsUp
+        expr: >-
+          max by (job, cluster, node, directory) (ha_cluster_node_disk_binary_log_bytes / ha_cluster_node_disk_size_bytes
+          and ha_cluster_node_disk_free_bytes / ha_cluster_node_disk_size_bytes <= 0.2)
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: The disk of {{ $labels.directory }} on {{ $labels.node }} is 80% full or more, and binary logs take {{ $value | humanizePercentage }} of it.
+          description: Enlarge it. holdfast-cluster status has the command that deletes old logs safely. Do not delete them by hand.
       - alert: HoldfastNoRedundancy
         expr: max by (job, cluster) (ha_cluster_survives_loss) == 0 and max by (job, cluster) (ha_cluster_can_commit) == 1
         for: 5m

@@ -5,14 +5,12 @@ import (
 	"fmt"
 	"io"
 	"regexp"
-	"slices"
 	"strconv"
 	"strings"
 	"text/tabwriter"
 	"time"
 
 	"holdfast/internal/backupstatus"
-	"holdfast/internal/findings"
 	"holdfast/internal/verdict"
 )
 
@@ -64,7 +62,6 @@ func (s Status) Print(out io.Writer) {
 			line(n.Name, "no report; it needs Corosync, and holdfast-cluster.service running")
 		}
 	}
-	line("Disks", s.describeDisks())
 	line("Change", s.describeChange())
 	line("Last incident", s.describeIncident())
 	line("Backup", s.describeBackup())
@@ -84,18 +81,6 @@ func printTable(out io.Writer, heading string, nodes []Node, cells func(Node) []
 		fmt.Fprintln(table, row)
 	}
 	table.Flush()
-}
-
-// describeDisks names the fullest disk of each node.
-func (s Status) describeDisks() string {
-	var parts []string
-	for _, n := range s.Nodes {
-		if len(n.Disks) > 0 {
-			fullest := slices.MaxFunc(n.Disks, func(a, b findings.Disk) int { return a.Percent() - b.Percent() })
-			parts = append(parts, fmt.Sprintf("%s %d%% full", n.Name, fullest.Percent()))
-		}
-	}
-	return strings.Join(parts, ", ")
 }
 
 func (s Status) describeChange() string {
