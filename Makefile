@@ -23,7 +23,7 @@ N      ?= 10
 COUNT  ?= 30
 FAULTS ?= all
 CONTINUE ?=
-REPEAT ?= 5
+REPEAT ?= 1
 VARIANTS ?=
 # With PUBLISH=1, a target also writes its result into tests/evidence or into a guide.
 PUBLISH ?=
@@ -44,11 +44,10 @@ demo: ## start three nodes, cut the power of one, show a client with and without
 	KEEP=$(KEEP) tests/demo/demo
 
 .PHONY: demo-series
-# Run the demonstration N times and print a table; N=10, PUBLISH=1.
+# Run the demonstration N times and print a table; N=10.
 demo-series:
 	@packaging/preflight demo
 	N=$(N) tests/demo/series
-	$(if $(PUBLISH),install -D -m 0644 build/demo-series/figures.txt tests/evidence/demo-series/figures.txt)
 
 .PHONY: campaign
 campaign: ## inject all faults N times on the lab, results in build/chaos; N=5, FAULTS="power-cut ...", CONTINUE=1
@@ -128,6 +127,14 @@ feast-test: feast
 	@packaging/preflight feast
 	go test -tags slow,feast -count=1 -run '^TestFeast' -v ./tests/clients
 
+# Debian has no package of MLflow either. The lab test applications runs its migrations.
+.PHONY: mlflow
+mlflow: build/mlflow/bin/mlflow
+build/mlflow/bin/mlflow:
+	@packaging/preflight mlflow
+	HOME=$(CURDIR)/build micromamba create --yes --quiet --root-prefix $(CURDIR)/build/mamba --prefix $(CURDIR)/build/mlflow \
+	  --override-channels --channel conda-forge mlflow-skinny=3.10 alembic cryptography flask numpy pandas pymysql sqlalchemy
+
 CAMPAIGN := $(wildcard build/chaos/bridge)
 
 .PHONY: bridge-differences
@@ -136,13 +143,12 @@ bridge-differences: $(if $(CAMPAIGN),build,records-test)
 	@$(if $(CAMPAIGN),$(BIN)/crosscheck build/chaos | tee build/chaos/differences.txt)
 
 .PHONY: conformance
-# Run Debian's ocf-tester and ocft with the agents; logs in build/conformance; PUBLISH=1.
+# Run Debian's ocf-tester and ocft with the agents; logs in build/conformance.
 conformance: deb
 	@packaging/preflight lab
 	mkdir -p $(BIN)
 	go build -trimpath -o $(BIN)/ ./tests/contract
 	$(BIN)/contract | tee build/conformance.txt
-	$(if $(PUBLISH),cp build/conformance.txt tests/evidence/agents/)
 
 .PHONY: bench-agents
 bench-agents: deb ## compare the CPU time and memory of the agents with the heartbeat agents; COUNT=30, PUBLISH=1
@@ -153,7 +159,7 @@ bench-agents: deb ## compare the CPU time and memory of the agents with the hear
 	$(if $(PUBLISH),cp build/bench/bench.txt tests/evidence/agents/)
 
 .PHONY: bench-failover
-bench-failover: deb build ## compare failovers with the heartbeat agents and keepalived; REPEAT=5, FAULTS="power-cut ...", VARIANTS="holdfast ...", CONTINUE=1, PUBLISH=1
+bench-failover: deb build ## compare failovers with the heartbeat agents and keepalived; REPEAT=1, FAULTS="power-cut ...", VARIANTS="holdfast ...", CONTINUE=1, PUBLISH=1
 	@packaging/preflight lab
 	go build -trimpath -o $(BIN)/ ./tests/bench/failover
 	$(BIN)/failover --repeat $(REPEAT) --faults "$(filter-out all,$(FAULTS))" --variants "$(VARIANTS)" $(if $(CONTINUE),--continue) $(if $(PUBLISH),--publish)
@@ -164,12 +170,11 @@ bench-proxy: deb ## measure holdfast-proxy with sysbench, against HAProxy and a 
 	LAB=$(abspath $(LAB)) ONLY=bench-proxy $(suite) -run '^TestSuite$$' -timeout 30m
 
 .PHONY: bench-waits
-# Measure failovers with one fixed wait changed at a time, 80 minutes; REPEAT=3, FAULTS, VARIANTS, CONTINUE=1, PUBLISH=1.
+# Measure failovers with one fixed wait changed at a time, 80 minutes; REPEAT=3, FAULTS, VARIANTS, CONTINUE=1.
 bench-waits: deb build
 	@packaging/preflight lab
 	go build -trimpath -o $(BIN)/ ./tests/bench/failover
 	$(BIN)/failover --waits --repeat $(if $(filter command line environment,$(origin REPEAT)),$(REPEAT),3) --faults "$(filter-out all,$(FAULTS))" --variants "$(VARIANTS)" $(if $(CONTINUE),--continue)
-	$(if $(PUBLISH),install -D -m 0644 build/bench/waits.txt tests/evidence/failover/waits.txt)
 
 .PHONY: lab-up lab-down lab-status lab-shell
 lab-up: deb build ## start a cluster of three nodes; SUITE=trixie for Debian 13
