@@ -22,30 +22,30 @@ import (
 func verdictCases() []routineCase {
 	return []routineCase{
 		{name: "alerts", expected: "with Debian's Prometheus and with ALERT_COMMAND, an outage pages, and a standby does not", run: testAlerts},
+		{name: "logs-fill-disk", expected: "status, check, Prometheus and ALERT_COMMAND report binary logs that fill a disk, and the remedy loses none", run: testLogsFillTheDisk},
 		{name: "frozen-sources", expected: "status and the service notice a frozen takeover service, a frozen Corosync and a failed fencing", run: testFrozenSources},
 	}
 }
 
 const (
 	prometheusAddress = lab.Outside + ":9090"
-	monitoringDropIns = "/etc/systemd/system/" + crmbridgeUnit + ".d" // they must outlast a power cut
 	alertLog          = "/run/alerts.log"
 )
 
-// enableAlerts returns a shell script that prepares a node as the guide for monitoring describes.
-func enableAlerts() string {
-	return `printf '#!/bin/sh\necho "$HOLDFAST_PREVIOUS_LEVEL to $HOLDFAST_LEVEL" >>` + alertLog + `; cat >` + alertLog + `.$HOLDFAST_LEVEL\n' >/usr/local/sbin/holdfast-alert
+// enableAlerts is a shell script that sets the alert command as the guide for monitoring describes.
+const enableAlerts = `printf '#!/bin/sh\necho "$HOLDFAST_PREVIOUS_LEVEL to $HOLDFAST_LEVEL" >>` + alertLog + `; cat >` + alertLog + `.$HOLDFAST_LEVEL\n' >/usr/local/sbin/holdfast-alert
 chmod +x /usr/local/sbin/holdfast-alert; : >` + alertLog + `
 sed -i 's|^ALERT_COMMAND=|&/usr/local/sbin/holdfast-alert|' /etc/holdfast/cluster.conf
-` + strings.NewReplacer("--agent-check=:9201", "--metrics=:9202", healthCheckDropIns, monitoringDropIns).Replace(enableHealthChecks) + "; sync"
-}
+sync`
+
+const disableAlerts = "rm -f /usr/local/sbin/holdfast-alert; sed -i 's/^ALERT_COMMAND=.*/ALERT_COMMAND=/' /etc/holdfast/cluster.conf"
 
 func testAlerts(t *testing.T, f *fixture) {
 	f.installCrmbridge(t)
 	holder, others := f.holder(t)
 	node := others[0]
 	for _, n := range lab.NodeNames() {
-		f.changeNode(t, n, enableAlerts(), "rm -rf /usr/local/sbin/holdfast-alert "+monitoringDropIns+"; sed -i 's/^ALERT_COMMAND=.*/ALERT_COMMAND=/' /etc/holdfast/cluster.conf")
+		f.changeNode(t, n, enableAlerts, disableAlerts)
 	}
 	f.startPrometheus(t)
 	f.waitSeries(t, `count(ha_cluster_verdict{level="ok"} == 1) == 3`)
