@@ -12,6 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"holdfast/crmbridge/archive"
 	"holdfast/crmbridge/check"
 	"holdfast/crmbridge/journal"
 	"holdfast/crmbridge/report"
@@ -30,7 +31,10 @@ func historyCommand(now time.Time) *cobra.Command {
 		Use:   "history [OPTION...]",
 		Short: "list the incidents",
 		Long: `Lists the incidents: cause, node, resource, whether the incident was planned,
-the interruption of the service, and the nodes that recorded the incident.`,
+the interruption of the service, and the nodes that recorded the incident.
+
+The command reads the journal of this node. For the time before its oldest
+entry, it reads the kept records of all nodes.`,
 		Example: `  crmbridge history --unplanned --since 7d`,
 		RunE: func(c *cobra.Command, _ []string) error {
 			if f.Planned && f.Unplanned {
@@ -44,7 +48,7 @@ the interruption of the service, and the nodes that recorded the incident.`,
 			case isLast:
 				h, err = report.ReadLast(c.Context())
 			default:
-				h, err = report.Read(c.Context(), f.Period.From, o.now, o.journals...)
+				h, err = o.readNode(c.Context(), f.Period.From, c.ErrOrStderr())
 			}
 			if err != nil {
 				return err
@@ -87,11 +91,16 @@ use crm_simulate(8).`,
 			return nil
 		},
 		RunE: func(c *cobra.Command, args []string) error {
-			h, err := report.Read(c.Context(), time.Time{}, o.now, o.journals...)
+			h, err := o.readNode(c.Context(), time.Time{}, c.ErrOrStderr())
 			if err != nil {
 				return err
 			}
 			records, err := h.Find(args[0])
+			if err != nil && len(o.journals) == 0 { // a report also has the incidents that only other nodes have recorded
+				if h, err = o.readCluster(c.Context(), time.Time{}); err == nil {
+					records, err = h.Find(args[0])
+				}
+			}
 			if err != nil {
 				return err
 			}
@@ -108,7 +117,7 @@ use crm_simulate(8).`,
 
 // suggestIncidents returns the ID and a summary of each incident in the journals.
 func (o *readOptions) suggestIncidents(ctx context.Context) []string {
-	h, err := report.Read(ctx, time.Time{}, o.now, o.journals...)
+	h, err := o.readNode(ctx, time.Time{}, io.Discard)
 	if err != nil {
 		return nil
 	}
@@ -131,21 +140,24 @@ number of failovers, the mean time to detect (MTTD), the mean time to recover
 (MTTR), and the remaining error budget. The exit status states whether the
 objective is met: see EXIT STATUS in crmbridge(8).
 
-A node records what happens on the other nodes only while it is connected to a
-quorate cluster. All other time counts as not measured, unless you also read
-the journal of another node that was connected at that time. So read the
-journals of all nodes if a node was disconnected, or if its Pacemaker was
-stopped.
+The command reads the records of the whole cluster, which each node keeps for
+13 months, and names the nodes that do not answer. Time counts as measured only
+if a node with a running daemon was connected to a quorate cluster.
 
 Nor does time count as measured before crmbridge was installed, or while the
 floating IP, the servers or the node of the floating IP are in maintenance or
 unmanaged. The objective is met only if the error budget also suffices for an
 interruption in all the time that was not measured.
 
-If a node lost quorum, the other nodes may have run the service. Until the
-journals of the other nodes are read, the interruption is only shown as
-possible, and counts as not measured.`,
-		Example: `  crmbridge sla --objective 99.95% --window 30d`,
+If a node lost quorum, the other nodes may have run the service. Until their
+records are read, the interruption is only shown as possible, and counts as not
+measured.
+
+An interruption across the end of a month counts in each month with its part.
+The running month has the error budget of the whole month, and its result is
+unknown until it has ended or the budget is exceeded.`,
+		Example: `  crmbridge sla --objective 99.95% --month last
+  crmbridge sla --window 30d`,
 		RunE: func(c *cobra.Command, _ []string) error {
 			return withStatus(exitUnknown, o.compare(c, p))
 		},
@@ -158,11 +170,11 @@ possible, and counts as not measured.`,
 // compare compares the availability of the service with the objective in p, and prints the result.
 // The error is nil only if the objective is met.
 func (o *readOptions) compare(c *cobra.Command, p objectiveOptions) error {
-	terms, err := p.terms()
+	terms, err := p.terms(c.Flags(), o.zonedNow())
 	if err != nil {
 		return err
 	}
-	h, err := report.Read(c.Context(), time.Time{}, o.now, o.journals...)
+	h, err := o.readCluster(c.Context(), terms.Span(o.now).From)
 	if err != nil {
 		return err
 	}
@@ -201,13 +213,13 @@ func reportCommand(now time.Time) *cobra.Command {
 		Short: "write incidents and availability to an HTML page",
 		Long: `Writes all incidents and the availability to one HTML page. The availability is
 the same as in the output of crmbridge sla.`,
-		Example: `  crmbridge report --journal db1 --journal db2 --file november.html`,
+		Example: `  crmbridge report --month 2026-11 --file november.html`,
 		RunE: func(c *cobra.Command, _ []string) error {
-			terms, err := p.terms()
+			terms, err := p.terms(c.Flags(), o.zonedNow())
 			if err != nil {
 				return err
 			}
-			h, err := report.Read(c.Context(), time.Time{}, o.now, o.journals...)
+			h, err := o.readCluster(c.Context(), terms.Span(o.now).From)
 			if err != nil {
 				return err
 			}
@@ -245,7 +257,6 @@ func writeFile(file string, stdout io.Writer, content func(io.Writer) error) err
 // altered, and exitUnable if there are no entries or they cannot be read.
 func verifyCommand(now time.Time) *cobra.Command {
 	o := readOptions{now: now}
-	var state string
 	c := &cobra.Command{
 		Use:   "verify [OPTION...]",
 		Short: "check that no journal entry was removed or altered",
@@ -260,19 +271,16 @@ entries that were lost in a crash, but does not count their loss as an error.
 The exit status is 1 if entries are missing or altered, and 2 if the check
 could not run.`,
 		RunE: func(c *cobra.Command, _ []string) error {
-			return withStatus(exitUnable, o.verify(c, state))
+			return withStatus(exitUnable, o.verify(c))
 		},
 	}
 	o.add(c.Flags())
-	c.Flags().StringVar(&state, "state", stateDirectory, "The `DIRECTORY` in which the daemon of this node stores the number of the "+
-		"newest journal entry that it wrote.")
 	return c
 }
 
-// verify checks the journals, and prints the result. state is the state directory of the daemon. The
-// error is nil only if the journals are intact.
-func (o *readOptions) verify(c *cobra.Command, state string) error {
-	v, err := report.Verify(c.Context(), chainFile(state), o.journals...)
+// verify checks the journals, and prints the result. The error is nil only if the journals are intact.
+func (o *readOptions) verify(c *cobra.Command) error {
+	v, err := report.Verify(c.Context(), chainFile(o.state), o.journals...)
 	if err != nil {
 		return err
 	}
@@ -308,7 +316,7 @@ remedy.
 The exit status is 1 if a finding is an error, and 0 if there are only
 warnings.`,
 		RunE: func(c *cobra.Command, _ []string) error {
-			found := check.Run(c.Context())
+			found := check.Run(c.Context(), archive.In(stateDirectory))
 			if output == "text" {
 				check.Print(c.OutOrStdout(), found)
 			} else if err := cli.PrintJSON(c.OutOrStdout(), found); err != nil {

@@ -81,6 +81,7 @@ func TestSLACommand(t *testing.T) {
 	file := clusterJournal(t)
 	for args, want := range map[string]int{
 		"--objective 99.95%": exitUnknown, "--objective 99% --window 10m": exitUnknown, "--objective 99.9% --window 10m": exitBreached,
+		"--objective 99.9999% --month 2026-11": exitBreached, "--objective 99.9999% --month last": exitUnknown,
 		"--objective 2": exitUnknown, "--window x": exitUnknown,
 	} {
 		if got, out, stderr := run(t, journaltest.End(), append([]string{"sla", "--journal", file}, strings.Fields(args)...)...); got != want {
@@ -223,6 +224,10 @@ func TestExitStatusOfCommands(t *testing.T) {
 		{"history --journal /does/not/exist", cli.ExitFailed, "no such file"},
 		{"show", cli.ExitUsage, "show needs the ID of one incident"},
 		{"sla --objective 0.1%", exitUnknown, "is less than 50%"},
+		{"sla --month 2026-13", exitUnknown, "give one like"},
+		{"sla --month=", exitUnknown, "give one like"},
+		{"sla --month 2999-01", exitUnknown, "has not begun"},
+		{"report --month last --window 7d", cli.ExitUsage, "cannot be used together"},
 		{"report --window 1s", cli.ExitUsage, "out of range"},
 		{"verify --journal /does/not/exist", exitUnable, "no such file"},
 		{"help", cli.ExitOK, ""},

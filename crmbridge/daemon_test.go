@@ -153,7 +153,12 @@ func TestCommandLine(t *testing.T) {
 }
 
 func TestCommands(t *testing.T) {
-	clitest.Check(t, func() *cobra.Command { return newCommand(time.Now()) }, "../packaging/man/crmbridge.8")
+	clitest.Check(t, func() *cobra.Command {
+		root := newCommand(time.Now())
+		collect, _, _ := root.Find([]string{"collect"}) // only the daemon runs it, so it has no manual page
+		root.RemoveCommand(collect)
+		return root
+	}, "../packaging/man/crmbridge.8")
 }
 
 // TestLastEntryTime: the state file is outdated if the disk was full, and the journal after a loss

@@ -9,6 +9,8 @@
 //	     |
 //	  journal    writes events and records to the journal, and reads them again
 //	     |
+//	  archive    keeps the records of all nodes for 13 months, and copies them between the nodes
+//	     |
 //	  report     prints them: crmbridge history, show, sla, report and verify
 //
 // Beside them, check finds problems of the node and the cluster (crmbridge doctor), sla compares

@@ -47,7 +47,7 @@ func newCommand(now time.Time) *cobra.Command {
 	root.SetVersionTemplate("{{.Name}} {{.Version}}\n")
 	root.AddCommand(
 		runCommand(), eventsCommand(), historyCommand(now), showCommand(now), slaCommand(now), reportCommand(now),
-		verifyCommand(now), doctorCommand(),
+		verifyCommand(now), doctorCommand(), collectCommand(),
 		&cobra.Command{
 			Use:   "version",
 			Short: "print the version",

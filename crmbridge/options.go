@@ -1,12 +1,15 @@
 package main
 
 import (
+	"context"
 	"errors"
+	"fmt"
 	"io"
 	"time"
 
 	"github.com/spf13/pflag"
 
+	"holdfast/crmbridge/archive"
 	"holdfast/crmbridge/report"
 	"holdfast/crmbridge/sla"
 	"holdfast/internal/cli"
@@ -16,6 +19,7 @@ import (
 // readOptions are the options of all commands that read journals.
 type readOptions struct {
 	journals []string // paths; none for this node's journal
+	state    string   // of the daemon
 	output   string   // text or json
 	utc      bool
 	now      time.Time // when the command was started
@@ -24,18 +28,47 @@ type readOptions struct {
 // add defines the options.
 func (o *readOptions) add(flags *pflag.FlagSet) {
 	flags.StringArrayVar(&o.journals, "journal", nil, "The `PATH` of a journal directory, a journal file, or a file written by "+
-		"journalctl(1) with -o json or -o export. May be repeated. Without this option, the command reads this node's journal.")
+		"journalctl(1) with -o json or -o export. May be repeated. With this option, the command reads nothing else.")
+	flags.StringVar(&o.state, "state", stateDirectory, "The `DIRECTORY` in which the daemon of this node keeps the records, and the "+
+		"number of the newest journal entry that it wrote.")
 	cli.AddOutput(flags, &o.output, "The format of the output. In the JSON output, durations are in nanoseconds, and times have "+
 		"the format of RFC 3339.")
-	flags.BoolVar(&o.utc, "utc", false, "Print times in UTC instead of local time.")
+	flags.BoolVar(&o.utc, "utc", false, "Print times in UTC instead of local time. A calendar month is then that of UTC.")
 }
 
-// printer returns a printer that prints to out, in the time zone that the user chose.
-func (o *readOptions) printer(out io.Writer) report.Printer {
+// zonedNow returns the current time in the time zone that the user chose.
+func (o *readOptions) zonedNow() time.Time {
 	if o.utc {
-		return report.Printer{Out: out, Now: o.now.UTC()}
+		return o.now.UTC()
 	}
-	return report.Printer{Out: out, Now: o.now}
+	return o.now
+}
+
+// printer returns a printer that prints to out.
+func (o *readOptions) printer(out io.Writer) report.Printer {
+	return report.Printer{Out: out, Now: o.zonedNow()}
+}
+
+// readNode reads the given journals; or that of this node, and the kept records that are older. It prints to warnings which
+// of these cannot be read.
+func (o *readOptions) readNode(ctx context.Context, since time.Time, warnings io.Writer) (report.History, error) {
+	h, err := report.Read(ctx, since, o.now, o.journals...)
+	if err != nil || len(o.journals) > 0 {
+		return h, err
+	}
+	h, problems := h.WithOlder(archive.In(o.state), since, o.now)
+	for _, problem := range problems {
+		fmt.Fprintln(warnings, problem)
+	}
+	return h, nil
+}
+
+// readCluster reads the given journals, or the records of all nodes.
+func (o *readOptions) readCluster(ctx context.Context, since time.Time) (report.History, error) {
+	if len(o.journals) > 0 {
+		return report.Read(ctx, time.Time{}, o.now, o.journals...)
+	}
+	return report.ReadCluster(ctx, archive.In(o.state), since, o.now)
 }
 
 // addFilter defines the options that select incidents. Without --until, the period ends in a year,
@@ -61,25 +94,34 @@ func addFilter(flags *pflag.FlagSet, f *report.Filter, now time.Time) {
 
 // objectiveOptions are the options that state the objective of the service.
 type objectiveOptions struct {
-	objective, window string
-	excludePlanned    bool
+	objective, window, month string
+	excludePlanned           bool
 }
 
 // add defines the options. window is the description of --window.
 func (o *objectiveOptions) add(flags *pflag.FlagSet, window string) {
 	flags.StringVar(&o.objective, "objective", "99.95%", "The required `AVAILABILITY` of the service, as a percentage of the time.")
 	flags.StringVar(&o.window, "window", slo.FormatWindow(slo.DefaultWindow), window)
+	flags.StringVar(&o.month, "month", "", "A calendar `MONTH` in local time, instead of --window: 2027-01, last, or this.")
 	flags.BoolVar(&o.excludePlanned, "exclude-planned", false, "Do not count planned interruptions against the error budget.")
 }
 
 // terms returns the objective. The error for an invalid value has the exit status of a wrong command
 // line.
-func (o *objectiveOptions) terms() (terms sla.Terms, err error) {
+func (o *objectiveOptions) terms(flags *pflag.FlagSet, now time.Time) (terms sla.Terms, err error) {
 	terms.ExcludePlanned = o.excludePlanned
 	if terms.Objective, err = slo.ParseObjective(o.objective); err != nil {
 		return terms, cli.Usagef("%w", err)
 	}
-	if terms.Window, err = slo.ParseWindow(o.window); err != nil {
+	switch {
+	case !flags.Changed("month"):
+		terms.Window, err = slo.ParseWindow(o.window)
+	case flags.Changed("window"):
+		err = errors.New("--month and --window cannot be used together: remove one of them")
+	default:
+		terms.Month, err = sla.ParseMonth(o.month, now)
+	}
+	if err != nil {
 		return terms, cli.Usagef("%w", err)
 	}
 	return terms, nil

@@ -42,7 +42,7 @@ const journalTimeout = 30 * time.Second
 type followOptions struct {
 	node  string   // this node's name in the cluster
 	units []string // systemd units
-	state string   // directory for the number and the hash of the newest journal entry
+	state string   // directory for the kept records, and the number and the hash of the newest journal entry
 	// Addresses for Prometheus, for HTTP health checks, and for HAProxy's agent check. Each can be "".
 	metrics, health, agentCheck string
 }
@@ -56,7 +56,7 @@ func (o *followOptions) add(flags *pflag.FlagSet) {
 
 // addDaemonOptions defines the options that only the daemon has.
 func (o *followOptions) addDaemonOptions(flags *pflag.FlagSet) {
-	flags.StringVar(&o.state, "state", "", "The `DIRECTORY` in which the daemon stores the number and the hash of the newest journal "+
+	flags.StringVar(&o.state, "state", "", "The `DIRECTORY` in which the daemon keeps the records, and the number and the hash of the newest journal "+
 		"entry that it wrote. crmbridge verify compares the stored number with the journal, to detect that the newest entries were "+
 		"removed. Without this option, it is the directory in the environment variable STATE_DIRECTORY, which systemd sets, or "+
 		stateDirectory+".")
@@ -118,6 +118,8 @@ func recordToJournal(ctx context.Context, o followOptions, log *slog.Logger) err
 	if err != nil {
 		return err
 	}
+	keeper, stopKeeper := startKeeper(ctx, o, log)
+	defer stopKeeper()
 	w, err := journal.NewWriter(o.node, version, chain, newest, log)
 	if err != nil {
 		return err
@@ -131,7 +133,7 @@ func recordToJournal(ctx context.Context, o followOptions, log *slog.Logger) err
 	if !since.IsZero() {
 		previous.Record = readNewestRecord(ctx, o.node, log)
 	}
-	return followCluster(ctx, o, previous, countingOutput{w, set}, log)
+	return followCluster(ctx, o, previous, countingOutput{keepingOutput{w, keeper}, set}, log)
 }
 
 // chainFile returns the path of the file in the state directory that identifies the newest journal

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"holdfast/cib"
+	"holdfast/crmbridge/archive"
 	"holdfast/crmbridge/journal"
 	"holdfast/crmbridge/kernel"
 	"holdfast/crmbridge/unit"
@@ -15,7 +16,6 @@ import (
 	"holdfast/internal/corosync"
 	"holdfast/internal/findings"
 	"holdfast/internal/pacemaker"
-	"holdfast/internal/slo"
 )
 
 // Print prints each finding with its remedy, and then the number of problems: warnings and errors
@@ -39,7 +39,7 @@ const requestTimeout = 30 * time.Second
 
 // Run runs all checks on this node. Good results are findings too, with the grade OK. A service
 // that cannot be reached is a finding, not an error.
-func Run(ctx context.Context) []findings.Finding {
+func Run(ctx context.Context, store archive.Store) []findings.Finding {
 	found := []findings.Finding{checkClock(kernel.ReadClock()), checkPersistentJournal("/var/log/journal")}
 	found = append(found, checkDaemon(unit.ReadState(ctx, journal.Unit)), checkQuorum(readQuorum(ctx)))
 	if settings, err := corosync.ReadSettings(ctx); err == nil { // otherwise checkQuorum has reported it
@@ -53,8 +53,9 @@ func Run(ctx context.Context) []findings.Finding {
 	}
 	found = append(found, checkCertificate(ServerCertificate, time.Now())...)
 	found = append(found, checkBackup(backupstatus.StatusFile, time.Now())...)
-	l, err := journal.Read(ctx)
-	return append(found, checkJournal(l, err, time.Now())...)
+	kept, err := store.Summarize()
+	found = append(found, checkKept(kept, err, time.Now()))
+	return append(found, checkJournal(journal.Read(ctx))...)
 }
 
 // checkClock checks that the clock of this node is synchronised. c and err are the results of
@@ -71,7 +72,7 @@ func checkClock(c kernel.Clock, err error) findings.Finding {
 func checkPersistentJournal(dir string) findings.Finding {
 	const name = "Journal on disk"
 	if _, err := os.Stat(dir); err != nil {
-		return findings.Fail(name, fmt.Sprintf("%v: the journal is only in memory, so the records of crmbridge are lost when the node restarts", err),
+		return findings.Warn(name, fmt.Sprintf("%v: the journal is only in memory, so after a power cut crmbridge lacks the events before it, and when the service was lost", err),
 			"mkdir -p /var/log/journal && systemd-tmpfiles --create --prefix /var/log/journal && systemctl restart systemd-journald")
 	}
 	return findings.Good(name, dir+" exists")
@@ -131,10 +132,27 @@ func readCIB(ctx context.Context) (cib.State, error) {
 	return pacemaker.New().CIB(ctx)
 }
 
+// checkKept checks that the records for reports are saved, and intact. s and err are the results of archive.Store.Summarize.
+func checkKept(s archive.Summary, err error, now time.Time) findings.Finding {
+	const name = "Kept records"
+	const remedy = "free the disk of /var/lib, and start the daemon; journalctl -u holdfast-crmbridge shows why it does not save"
+	switch {
+	case err != nil:
+		return findings.Warn(name, err.Error(), "run crmbridge doctor as root")
+	case len(s.Damaged) > 0:
+		return findings.Warn(name, fmt.Sprintf("%d files are damaged, for example %s", len(s.Damaged), s.Damaged[0]), "delete the file; within an hour, the daemon copies it from another node")
+	case s.FirstDay == "":
+		return findings.Warn(name, "there are none; the daemon saves the first a minute after its start", remedy)
+	case now.Sub(s.Saved) > 5*archive.SaveInterval:
+		return findings.Warn(name, "nothing was saved since "+s.Saved.Local().Format(time.DateTime), remedy)
+	}
+	return findings.Good(name, "they go back to "+s.FirstDay)
+}
+
 // checkJournal checks that this node's journal has entries of crmbridge, and that none of them was
-// removed or altered, and that they go back far enough for crmbridge sla. It does not detect that the
+// removed or altered. It does not detect that the
 // newest entries are missing. l and err are the results of journal.Read.
-func checkJournal(l *journal.Log, err error, now time.Time) []findings.Finding {
+func checkJournal(l *journal.Log, err error) []findings.Finding {
 	const name = "Records"
 	switch {
 	case err != nil:
@@ -143,10 +161,6 @@ func checkJournal(l *journal.Log, err error, now time.Time) []findings.Finding {
 		return []findings.Finding{findings.Fail(name, "the journal of this node has no entries of crmbridge", "systemctl enable --now holdfast-crmbridge")}
 	}
 	found := []findings.Finding{findings.Good(name, fmt.Sprintf("the journal has %d entries of crmbridge", l.Len()))}
-	if oldest, isComplete := l.Oldest(); !isComplete && now.Sub(oldest) < slo.DefaultWindow {
-		found = append(found, findings.Warn(name, fmt.Sprintf("the records only go back to %s, because journald has deleted older ones; so crmbridge sla cannot compare the last %s with an objective", oldest.Local().Format(time.DateTime), slo.FormatWindow(slo.DefaultWindow)),
-			"raise SystemMaxUse= and MaxRetentionSec= in journald.conf(5), and do not delete newer entries with journalctl --vacuum-time or --vacuum-size"))
-	}
 	if _, problems := l.Verify(); len(problems) > 0 {
 		found = append(found, findings.Fail("Chain", fmt.Sprintf("journal entries of crmbridge are missing or altered: %d problems", len(problems)), "crmbridge verify lists the problems"))
 	}

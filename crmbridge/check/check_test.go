@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"holdfast/cib"
+	"holdfast/crmbridge/archive"
 	"holdfast/crmbridge/journal"
 	"holdfast/crmbridge/journal/journaltest"
 	"holdfast/crmbridge/kernel"
@@ -157,7 +158,7 @@ func TestNodeChecks(t *testing.T) {
 		{checkClock(kernel.Clock{}, nil), findings.Warning},
 		{checkClock(kernel.Clock{}, errors.New("failed")), findings.Warning},
 		{checkPersistentJournal(t.TempDir()), findings.OK},
-		{checkPersistentJournal("/does/not/exist"), findings.Error},
+		{checkPersistentJournal("/does/not/exist"), findings.Warning},
 		{checkQuorum(true, nil), findings.OK},
 		{checkQuorum(false, nil), findings.Error},
 		{checkQuorum(false, errors.New("failed")), findings.Error},
@@ -172,31 +173,39 @@ func TestNodeChecks(t *testing.T) {
 }
 
 func TestJournalChecks(t *testing.T) {
-	file, now := journaltest.Write(t, "../incident/testdata"), journaltest.End()
+	file := journaltest.Write(t, "../incident/testdata")
 	l, err := journal.Read(t.Context(), file)
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, f := range checkJournal(l, nil, now) {
+	for _, f := range checkJournal(l, nil) {
 		if f.Grade != findings.OK {
 			t.Errorf("%+v", f)
 		}
 	}
-	for name, f := range map[string]findings.Finding{"an empty journal": checkJournal(&journal.Log{}, nil, now)[0], "no journal": checkJournal(nil, errors.New("failed"), now)[0]} {
+	for name, f := range map[string]findings.Finding{"an empty journal": checkJournal(&journal.Log{}, nil)[0], "no journal": checkJournal(nil, errors.New("failed"))[0]} {
 		if f.Grade != findings.Error || name == "an empty journal" && f.Remedy == "" {
 			t.Errorf("%s: %+v", name, f)
 		}
 	}
-	journaltest.DeleteOldest(t, file)
-	if l, err = journal.Read(t.Context(), file); err != nil {
-		t.Fatal(err)
-	}
-	isWarning := func(f findings.Finding) bool {
-		return f.Grade == findings.Warning && strings.Contains(f.What, "only go back to")
-	}
-	for age, want := range map[time.Duration]bool{0: true, 31 * 24 * time.Hour: false} {
-		if found := checkJournal(l, nil, now.Add(age)); slices.ContainsFunc(found, isWarning) != want {
-			t.Errorf("%v after the oldest entry: %+v", age, found)
+}
+
+func TestKeptRecords(t *testing.T) {
+	now := journaltest.End()
+	for _, c := range []struct {
+		summary archive.Summary
+		err     error
+		grade   findings.Grade
+		text    string
+	}{
+		{archive.Summary{FirstDay: "2026-01-05", Saved: now.Add(-time.Minute)}, nil, findings.OK, "2026-01-05"},
+		{archive.Summary{FirstDay: "2026-01-05", Saved: now.Add(-time.Hour)}, nil, findings.Warning, "nothing was saved"},
+		{archive.Summary{FirstDay: "2026-01-05", Saved: now, Damaged: []string{"/a/b"}}, nil, findings.Warning, "/a/b"},
+		{archive.Summary{}, nil, findings.Warning, "none"},
+		{archive.Summary{}, errors.New("permission denied"), findings.Warning, "permission denied"},
+	} {
+		if got := checkKept(c.summary, c.err, now); got.Grade != c.grade || !strings.Contains(got.What, c.text) {
+			t.Errorf("%+v, %v: %+v", c.summary, c.err, got)
 		}
 	}
 }
@@ -204,7 +213,7 @@ func TestJournalChecks(t *testing.T) {
 // TestRunWithoutCluster: without a cluster, Run completes all checks, and reports each service that it
 // cannot reach as a finding.
 func TestRunWithoutCluster(t *testing.T) {
-	found := Run(t.Context())
+	found := Run(t.Context(), archive.In(t.TempDir()))
 	isPacemakerError := func(f findings.Finding) bool { return f.Check == "Pacemaker" && f.Grade == findings.Error }
 	if len(found) < 5 || !slices.ContainsFunc(found, isPacemakerError) {
 		t.Errorf("%+v", found)

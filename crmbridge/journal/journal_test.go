@@ -302,26 +302,14 @@ func TestEmptyStateFile(t *testing.T) {
 	}
 }
 
-// TestOldest: the journal is complete if it has the first entry of each chain. A renamed node continues
-// its chain.
 func TestOldest(t *testing.T) {
-	entry := func(minute int, node, chain string, sequence uint64) Entry {
-		return Entry{Node: node, Chain: chain, Sequence: sequence, Written: time.Unix(0, 0).Add(time.Duration(minute) * time.Minute)}
+	l := &Log{}
+	if got := l.Oldest(); !got.IsZero() {
+		t.Errorf("without entries: %v", got)
 	}
-	for _, c := range []struct {
-		name    string
-		entries []Entry
-		want    bool
-	}{
-		{"no entries", nil, false},
-		{"all entries of two nodes", []Entry{entry(5, "db1", "a", 1), entry(0, "db2", "b", 1)}, true},
-		{"journald has deleted entries of one node", []Entry{entry(5, "db1", "a", 7), entry(0, "db2", "b", 1)}, false},
-		{"a renamed node", []Entry{entry(5, "db1", "a", 7), entry(0, "node1", "a", 1)}, true},
-	} {
-		l := &Log{entries: c.entries}
-		if written, isComplete := l.Oldest(); isComplete != c.want || len(c.entries) > 0 && !written.Equal(time.Unix(0, 0)) {
-			t.Errorf("%s: %v, %v, want %v", c.name, written, isComplete, c.want)
-		}
+	l.entries = []Entry{{Node: "db1", Written: time.Unix(300, 0)}, {Node: "db2", Written: time.Unix(60, 0)}}
+	if got := l.Oldest(); !got.Equal(time.Unix(60, 0)) {
+		t.Errorf("got %v, want the entry of db2", got)
 	}
 }
 

@@ -103,22 +103,14 @@ func (l *Log) Nodes() []string {
 	return slices.Compact(nodes)
 }
 
-// Oldest returns when the oldest entry of all nodes was written, and whether the first entry of every
-// chain was read. If not, journald has deleted older entries. It returns zero values if there are none.
-func (l *Log) Oldest() (written time.Time, isComplete bool) {
-	hasFirst := map[string]bool{}
+// Oldest returns when the oldest entry of all nodes was written; the zero time if there is none.
+func (l *Log) Oldest() (written time.Time) {
 	for _, e := range l.entries {
-		hasFirst[e.Chain] = hasFirst[e.Chain] || e.Sequence == 1
 		if written.IsZero() || e.Written.Before(written) {
 			written = e.Written
 		}
 	}
-	for _, has := range hasFirst {
-		if !has {
-			return written, false
-		}
-	}
-	return written, len(l.entries) > 0
+	return written
 }
 
 // Head identifies the newest entry of a node; the zero Head if there is none.
@@ -131,11 +123,31 @@ func (l *Log) Head(node string) Head {
 	return Head{}
 }
 
-// Records returns all records, sorted by node and time of writing. A later record of the same
+// WrittenRecord is a record with the time at which its node wrote it.
+type WrittenRecord struct {
+	Written time.Time       `json:"written"`
+	Record  incident.Record `json:"record"`
+	// Only a journal sets these fields. Text is the record as it was written: one of schema version 1 changes if it is
+	// encoded again.
+	Node string `json:"-"`
+	Text string `json:"-"`
+}
+
+// Records is like WrittenRecords, without the times.
+func (l *Log) Records() ([]incident.Record, error) {
+	written, err := l.WrittenRecords()
+	var records []incident.Record
+	for _, w := range written {
+		records = append(records, w.Record)
+	}
+	return records, err
+}
+
+// WrittenRecords returns all records, sorted by node and time of writing. A later record of the same
 // incident gets a higher revision, because the daemon counts revisions from 1 after a restart.
 // Records with a newer schema version are an error.
-func (l *Log) Records() ([]incident.Record, error) {
-	var records []incident.Record
+func (l *Log) WrittenRecords() ([]WrittenRecord, error) {
+	var records []WrittenRecord
 	revisions := map[[2]string]int{}
 	for _, e := range l.entries {
 		if e.Type != typeRecord {
@@ -151,7 +163,7 @@ func (l *Log) Records() ([]incident.Record, error) {
 		of := [2]string{e.Node, r.ID}
 		r.Revision = max(r.Revision, revisions[of]+1)
 		revisions[of] = r.Revision
-		records = append(records, r)
+		records = append(records, WrittenRecord{e.Written, r, e.Node, e.fields[fieldRecord]})
 	}
 	return records, nil
 }

@@ -9,6 +9,8 @@ import (
 	"io"
 	"io/fs"
 	"os"
+	"slices"
+	"strconv"
 	"time"
 
 	"holdfast/crmbridge/incident"
@@ -52,6 +54,21 @@ func ReadWithoutEvents(ctx context.Context) (*Log, error) {
 	if err := l.readJournals(ctx, fieldType+"="+typeBegin, fieldType+"="+typeEnd, fieldType+"="+typeRecord); err != nil {
 		return nil, fmt.Errorf("read the records in this node's journal: %w", err)
 	}
+	l.sort()
+	return l, nil
+}
+
+// ReadBetween reads the entries that were written to this node's journal in a period. since can be zero.
+func ReadBetween(ctx context.Context, since, until time.Time) (*Log, error) {
+	l := &Log{}
+	var args []string
+	if since.Unix() > 0 {
+		args = append(args, "--since=@"+strconv.FormatInt(since.Unix(), 10))
+	}
+	if err := l.readJournals(ctx, args...); err != nil {
+		return nil, fmt.Errorf("read this node's journal: %w", err)
+	}
+	l.entries = slices.DeleteFunc(l.entries, func(e Entry) bool { return e.Written.Before(since) || !e.Written.Before(until) })
 	l.sort()
 	return l, nil
 }

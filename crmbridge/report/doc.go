@@ -2,5 +2,6 @@
 // all evidence, as a page in HTML, or compared with an objective. It also verifies that the
 // journals are complete.
 //
-// [Read] returns a [History]. A [Printer] prints it.
+// [Read] returns the [History] of journals, and [ReadCluster] that of the records which the nodes keep.
+// A [Printer] prints it.
 package report

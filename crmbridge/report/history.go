@@ -56,7 +56,7 @@ func (h History) Select(f Filter) []incident.Record {
 // wrote entries.
 func (p Printer) PrintTable(h History, records []incident.Record) {
 	if len(records) == 0 {
-		fmt.Fprintf(p.Out, "No incidents found in the journal entries of %d nodes.\n", len(h.log.Nodes()))
+		fmt.Fprintf(p.Out, "No incidents found in the journal entries of %d nodes.\n", len(h.nodes()))
 		return
 	}
 	w := tabwriter.NewWriter(p.Out, 0, 0, 2, ' ', 0)

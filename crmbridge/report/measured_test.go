@@ -43,6 +43,8 @@ func TestCoveredSpans(t *testing.T) {
 	set, cleared := event(10, incident.MaintenanceSet, incident.FromCIB), event(20, incident.MaintenanceCleared, incident.FromCIB)
 	emptyCIB := event(10, incident.DCChanged, incident.FromCIB)
 	emptyCIB.Initial = true
+	stepped := event(20, incident.ClockChanged, incident.FromKernel)
+	stepped.Clock.Stepped = 10 * time.Minute
 	interrupted := []sla.Span{{From: at(0), To: at(10)}, {From: at(20), To: at(60)}}
 	for _, c := range []struct {
 		name   string
@@ -67,6 +69,7 @@ func TestCoveredSpans(t *testing.T) {
 		{"the floating IP is in maintenance", withService(setting(10, "vip", "maintenance", "true"), setting(20, "vip", "maintenance", "false")), interrupted},
 		{"the cluster has no floating IP yet", []incident.Event{emptyCIB, resource(20, incident.ResourceKnown, vip)}, interrupted},
 		{"Corosync is disconnected", []incident.Event{event(10, incident.Gap, incident.FromCorosync)}, interrupted[:1]},
+		{"the clock is set ahead", []incident.Event{stepped}, interrupted},
 		{"another source is disconnected", []incident.Event{event(10, incident.Gap, incident.FromSystemd)}, []sla.Span{{From: at(0), To: at(60)}}},
 	} {
 		if got := coveredSpans(c.events, journal.Run{From: at(0), To: at(60)}, nil); !slices.Equal(got, c.want) {

@@ -24,15 +24,14 @@ type Page struct {
 	Findings []journal.Finding `json:"findings"` // problems in the chains of the journals
 	Records  []incident.Record `json:"records"`  // incidents in the window of the verdict
 	Verdict  sla.Verdict       `json:"sla"`
-	log      *journal.Log
+	nodes    []string
 }
 
-// Page compares the availability with an objective, in the window that ends at now, and returns the
-// page about this window.
+// Page compares the availability with an objective, and returns the page about its window.
 func (h History) Page(terms sla.Terms, now time.Time) Page {
 	v := h.Compare(terms, now)
 	_, findings := h.log.Verify()
-	return Page{Findings: findings, Records: sla.During(h.Records, v.Span), Verdict: v, log: h.log}
+	return Page{Findings: findings, Records: sla.During(h.Records, v.Span), Verdict: v, nodes: h.nodes()}
 }
 
 // PrintPage prints a page in HTML, which needs no other files. version is that of crmbridge.
@@ -48,6 +47,7 @@ func (p Printer) PrintPage(page Page, version string) error {
 		"budgetLeft":  budgetLeftText,
 		"clockState":  p.clockText,
 		"causeName":   func(k incident.CauseKind) string { return strings.ReplaceAll(string(k), "-", " ") },
+		"observer":    p.observerText,
 		"join":        strings.Join,
 		"summary":     journal.Summarize,
 		"effect":      serviceText,
@@ -62,8 +62,8 @@ func (p Printer) PrintPage(page Page, version string) error {
 	}
 	err = parsed.Execute(p.Out, map[string]any{
 		"Style": template.CSS(pageStyle), "Verdict": v, "Records": page.Records,
-		"Nodes": page.log.Nodes(), "Entries": page.log.Len(), "Zone": p.timeZone(),
-		"Findings": page.Findings, "Window": slo.FormatWindow(v.Window), "Mark": map[slo.Outcome]string{slo.Met: "✓", slo.Breached: "✗", slo.Unknown: "?"}[v.Outcome],
+		"Nodes": page.nodes, "Zone": p.inZone(v.From).Format("MST"), "EndZone": p.inZone(v.To).Format("MST"),
+		"Findings": page.Findings, "Window": windowText(v), "Mark": map[slo.Outcome]string{slo.Met: "✓", slo.Breached: "✗", slo.Unknown: "?"}[v.Outcome],
 		"Class": map[slo.Outcome]string{slo.Met: "good", slo.Breached: "bad", slo.Unknown: "unknown"}[v.Outcome],
 		"Used":  min(100, 100*float64(v.Used)/float64(max(v.Budget, 1))), "Version": version,
 	})

@@ -5,18 +5,24 @@ import (
 	"slices"
 	"time"
 
+	"holdfast/crmbridge/archive"
 	"holdfast/crmbridge/incident"
 	"holdfast/crmbridge/journal"
 	"holdfast/crmbridge/sla"
 	"holdfast/crmbridge/unit"
 )
 
-// History has the incidents in the journals of one or more nodes.
+// History has the incidents of one or more nodes, from their journals or from what they have kept.
 type History struct {
-	Records []incident.Record // merged over all nodes
-	log     *journal.Log      // the entries that were read
-	runs    []journal.Run     // when crmbridge ran
-	covered [][]sla.Span      // for each run, when it would have recorded an interruption
+	Records []incident.Record       // merged over all nodes
+	log     *journal.Log            // the entries that were read
+	runs    []journal.Run           // when crmbridge ran
+	covered [][]sla.Span            // for each run, when it would have recorded an interruption
+	written []journal.WrittenRecord // the records of log, not merged
+
+	kept            map[string]archive.Part // for each node, the period and the covered times of all its parts
+	members, silent []string                // the nodes of the cluster, and those of them that have not answered
+	problems        []string                // what could not be read
 }
 
 // Read reads journals, or this node's journal if there are no paths (see journal.Read). If a node
@@ -71,17 +77,19 @@ func isDaemonStopped(ctx context.Context) bool {
 // newHistory merges the records in l with those that can be rebuilt from events in l. until is
 // the time until which a daemon without an end entry ran.
 func newHistory(l *journal.Log, until time.Time) (History, error) {
-	records, err := l.Records()
+	written, err := l.WrittenRecords()
 	if err != nil {
 		return History{}, err
 	}
-	h := History{log: l, runs: l.Runs(until)}
+	h, records := History{log: l, runs: l.Runs(until), written: written}, withoutTimes(written)
 	for _, run := range h.runs {
 		events, err := l.EventsDuring(run)
 		if err != nil {
 			return History{}, err
 		}
-		records = append(records, rebuildRecords(events, run, records)...)
+		for _, r := range rebuildRecords(events, run, records) {
+			records, h.written = append(records, r), append(h.written, journal.WrittenRecord{Written: run.To, Record: r, Node: run.Node})
+		}
 		h.covered = append(h.covered, coveredSpans(events, run, records))
 	}
 	h.Records = incident.Merge(records)

@@ -24,7 +24,7 @@ func (h History) Find(id string) ([]incident.Record, error) {
 		}
 	}
 	if len(found) == 0 {
-		return nil, fmt.Errorf("the journal has no incident with the ID %q; crmbridge history lists all incidents", id)
+		return nil, fmt.Errorf("there is no incident with the ID %q; crmbridge history lists all incidents", id)
 	}
 	return found, nil
 }

@@ -36,11 +36,11 @@ func interruptions(r incident.Record, window Span) []Span {
 		}
 		outages = append(outages, Span{down.From.At, to})
 	}
-	return clipSpans(outages, window)
+	return Clip(outages, window)
 }
 
-// mergeSpans returns the spans sorted, with overlapping ones merged.
-func mergeSpans(spans []Span) []Span {
+// Merge returns the spans sorted, with overlapping ones merged.
+func Merge(spans []Span) []Span {
 	var joined []Span
 	for _, s := range slices.SortedFunc(slices.Values(spans), func(a, b Span) int { return a.From.Compare(b.From) }) {
 		if last := len(joined) - 1; last >= 0 && !s.From.After(joined[last].To) {
@@ -54,8 +54,8 @@ func mergeSpans(spans []Span) []Span {
 	return joined
 }
 
-// clipSpans returns the parts of spans that are inside a window.
-func clipSpans(spans []Span, window Span) []Span {
+// Clip returns the parts of spans that are inside a window.
+func Clip(spans []Span, window Span) []Span {
 	var inside []Span
 	for _, s := range spans {
 		if s.From.Before(window.From) {
@@ -75,10 +75,13 @@ func clipSpans(spans []Span, window Span) []Span {
 func Without(spans []Span, hole Span) []Span {
 	var rest []Span
 	for _, s := range spans {
-		rest = append(rest, clipSpans([]Span{{s.From, hole.From}, {hole.To, s.To}}, s)...)
+		rest = append(rest, Clip([]Span{{s.From, hole.From}, {hole.To, s.To}}, s)...)
 	}
 	return rest
 }
+
+// Within returns how much of a window the spans cover.
+func Within(spans []Span, window Span) time.Duration { return totalLength(Merge(Clip(spans, window))) }
 
 // totalLength returns the total length of spans. Overlaps count twice.
 func totalLength(spans []Span) time.Duration {

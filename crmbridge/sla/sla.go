@@ -13,9 +13,21 @@ import (
 // Terms are the objective and how to apply it.
 type Terms struct {
 	Objective slo.Objective
-	Window    time.Duration
+	Window    time.Duration // up to now
+	Month     Span          // instead of Window, if it is not zero
 	// ExcludePlanned means that planned interruptions do not use the budget.
 	ExcludePlanned bool
+}
+
+// Span returns the time that the terms judge. It ends at now at the latest.
+func (t Terms) Span(now time.Time) Span {
+	switch {
+	case t.Month == Span{}:
+		return Span{now.Add(-t.Window), now}
+	case t.Month.To.After(now):
+		return Span{t.Month.From, now}
+	}
+	return t.Month
 }
 
 // Span is a time range.
@@ -26,6 +38,17 @@ type Span struct {
 
 // Length returns the length of a span; 0 if it ends before it starts.
 func (s Span) Length() time.Duration { return max(0, s.To.Sub(s.From)) }
+
+// Hull returns the shortest span that contains both. The zero Span counts as empty.
+func (s Span) Hull(o Span) Span {
+	if s.From.IsZero() || o.From.Before(s.From) {
+		s.From = o.From
+	}
+	if o.To.After(s.To) {
+		s.To = o.To
+	}
+	return s
+}
 
 // Verdict compares the availability in a window with the objective. Durations are nanoseconds in
 // JSON.
@@ -51,6 +74,22 @@ type Verdict struct {
 	Left         time.Duration `json:"left"` // negative when breached
 	Outcome      slo.Outcome   `json:"outcome"`
 	Reason       string        `json:"reason"`
+
+	Month string `json:"month,omitempty"` // like 2027-01, if the window is a calendar month
+	// Remaining is the rest of a month that has not ended. It is no part of the window, but of the budget.
+	Remaining time.Duration `json:"remaining,omitempty"`
+	Observers []Observer    `json:"observers"`
+	// Problems are sentences about records that could not be read.
+	Problems []string `json:"problems,omitempty"`
+}
+
+// Observer is a node whose records a verdict rests on, or lacks.
+type Observer struct {
+	Node     string        `json:"node"`
+	Measured time.Duration `json:"measured"` // time in the window in which it would have recorded an interruption
+	// IsSilent means that the node has not answered. Then its records after CopyEnd are missing; all if that is zero.
+	IsSilent bool      `json:"silent,omitempty"`
+	CopyEnd  time.Time `json:"copy_end,omitzero"`
 }
 
 // Mean is a mean duration of several incidents.
@@ -72,7 +111,7 @@ type CauseGroup struct {
 	MTTR      Mean               `json:"mttr"`
 }
 
-// Compare compares the availability with an objective, in the window that ends at now. records are
+// Compare compares the availability with an objective, in the window of the terms. records are
 // the results of incident.Merge, also from before the window. covered are the times in which
 // a node would have recorded an interruption; overlaps count once. Only this time and the
 // interruptions count as measured.
@@ -80,7 +119,7 @@ type CauseGroup struct {
 // If it is only possible that the service was interrupted, this time counts as unmeasured (see
 // incident.Record.Unread).
 func Compare(terms Terms, records []incident.Record, covered []Span, now time.Time) Verdict {
-	v := Verdict{Objective: terms.Objective.String(), Window: terms.Window, Span: Span{now.Add(-terms.Window), now}, Budget: terms.Objective.Budget(terms.Window)}
+	v := newVerdict(terms, now)
 	var all, planned, possible []Span // interruptions
 	var unread []string
 	groups := map[incident.CauseKind]*CauseGroup{}
@@ -98,11 +137,11 @@ func Compare(terms Terms, records []incident.Record, covered []Span, now time.Ti
 			planned = append(planned, outage...)
 		}
 	}
-	v.Down, v.PlannedDown = totalLength(mergeSpans(all)), totalLength(mergeSpans(planned))
-	recorded := mergeSpans(slices.Concat(clipSpans(covered, v.Span), all, possible))
-	v.Measured = totalLength(recorded) - totalLength(mergeSpans(possible))
+	v.Down, v.PlannedDown = totalLength(Merge(all)), totalLength(Merge(planned))
+	recorded := Merge(slices.Concat(Clip(covered, v.Span), all, possible))
+	v.Measured = totalLength(recorded) - totalLength(Merge(possible))
 	v.Unmeasured = v.Window - v.Measured
-	for _, s := range mergeSpans(all) {
+	for _, s := range Merge(all) {
 		v.Longest = max(v.Longest, s.Length())
 		v.Ongoing = v.Ongoing || s.To.Equal(now)
 	}
@@ -118,23 +157,42 @@ func Compare(terms Terms, records []incident.Record, covered []Span, now time.Ti
 		Budget: v.Budget, Used: v.Used, Measured: v.Measured, Unmeasured: v.Unmeasured, Ongoing: v.Ongoing,
 	})
 	if v.Outcome == slo.Unknown && len(recorded) > 0 && recorded[0].From.Sub(v.From) > v.Budget {
-		v.Reason += " The measurement began only " + slo.FormatWindow(now.Sub(recorded[0].From).Truncate(time.Second)) + " ago; give a --window that is not longer."
+		if v.Month != "" {
+			v.Reason += " The measurement began only on " + recorded[0].From.In(v.From.Location()).Format(time.DateTime) + "."
+		} else {
+			v.Reason += " The measurement began only " + slo.FormatWindow(now.Sub(recorded[0].From).Truncate(time.Second)) + " ago; give a --window that is not longer."
+		}
 	}
-	v.considerUnread(possible, unread)
+	v.considerUnread(possible, unread, now)
+	if v.Outcome == slo.Met && v.Remaining > 0 {
+		v.Outcome, v.Reason = slo.Unknown, "The month has not ended; so far, the budget suffices. "+v.Reason
+	}
+	return v
+}
+
+// newVerdict returns a verdict with its window and its budget. A month has the whole budget from its first day on: with
+// only a share, one failover on that day would breach the objective.
+func newVerdict(terms Terms, now time.Time) Verdict {
+	v := Verdict{Objective: terms.Objective.String(), Span: terms.Span(now), Observers: []Observer{}}
+	v.Window = v.Length()
+	if terms.Month != (Span{}) {
+		v.Month, v.Remaining = terms.Month.From.Format(monthLayout), terms.Month.Length()-v.Window
+	}
+	v.Budget = terms.Objective.Budget(v.Window + v.Remaining)
 	return v
 }
 
 // considerUnread changes the outcome from met to unknown if one of the possible interruptions lasts
-// until the end of the window. If the outcome is unknown, it adds the names of the unread nodes to the
+// until now. If the outcome is unknown, it adds the names of the unread nodes to the
 // reason.
-func (v *Verdict) considerUnread(possible []Span, unread []string) {
-	if v.Outcome == slo.Met && slices.ContainsFunc(possible, func(s Span) bool { return s.To.Equal(v.To) }) {
+func (v *Verdict) considerUnread(possible []Span, unread []string, now time.Time) {
+	if v.Outcome == slo.Met && slices.ContainsFunc(possible, func(s Span) bool { return s.To.Equal(now) }) {
 		v.Outcome, v.Reason = slo.Unknown, "The service may be interrupted now."
 	}
 	if v.Outcome == slo.Unknown && len(unread) > 0 {
 		slices.Sort(unread)
 		v.Reason += " These journals were not read: " + strings.Join(slices.Compact(unread), ", ") +
-			". Export the journal of each node, and give each file with --journal."
+			". Start these nodes, or export the journal of each node, and give each file with --journal."
 	}
 }
 

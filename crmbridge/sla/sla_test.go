@@ -59,11 +59,11 @@ func TestCompare(t *testing.T) {
 		{"before the window", terms, []incident.Record{failover("a", 31*day, 22*time.Minute, incident.NodeLost)}, always(), slo.Met, 0, "0s"},
 		{"partly in the window", terms, []incident.Record{failover("a", 30*day+10*time.Minute, 22*time.Minute, incident.NodeLost)}, always(), slo.Met, 12 * time.Minute, ""},
 		{"planned interruptions count", terms, []incident.Record{failover("a", day, 22*time.Minute, incident.NodeStandby)}, always(), slo.Breached, 22 * time.Minute, ""},
-		{"planned interruptions are excluded", Terms{terms.Objective, terms.Window, true}, []incident.Record{failover("a", day, 22*time.Minute, incident.NodeStandby)}, always(), slo.Met, 22 * time.Minute, ""},
+		{"planned interruptions are excluded", Terms{Objective: terms.Objective, Window: terms.Window, ExcludePlanned: true}, []incident.Record{failover("a", day, 22*time.Minute, incident.NodeStandby)}, always(), slo.Met, 22 * time.Minute, ""},
 		{"overlapping interruptions count once", terms, []incident.Record{failover("a", day, 15*time.Minute, incident.NodeLost), failover("b", day, 15*time.Minute, incident.DatabaseDied)}, always(), slo.Met, 15 * time.Minute, ""},
 		{"the service is down now", terms, []incident.Record{stopped("a", time.Minute, incident.NodeLost, incident.Down)}, always(), slo.Unknown, time.Minute, "had not recovered at the end"},
-		{"the service has been down since before the window", Terms{terms.Objective, time.Hour, false}, []incident.Record{stopped("a", 2*time.Hour, incident.Stopped, incident.Halted)}, always(), slo.Breached, time.Hour, "1h0m0s"},
-		{"the service is up again in the window", Terms{terms.Objective, time.Hour, false}, []incident.Record{
+		{"the service has been down since before the window", Terms{Objective: terms.Objective, Window: time.Hour}, []incident.Record{stopped("a", 2*time.Hour, incident.Stopped, incident.Halted)}, always(), slo.Breached, time.Hour, "1h0m0s"},
+		{"the service is up again in the window", Terms{Objective: terms.Objective, Window: time.Hour}, []incident.Record{
 			stopped("a", 2*time.Hour, incident.Stopped, incident.Halted), failover("b", 50*time.Minute, 0, incident.Started),
 		}, always(), slo.Breached, 10 * time.Minute, "10m0s"},
 		{"a disconnected node returns, and the service is up", terms, []incident.Record{disconnectedNode(), returnedNode()}, always(), slo.Breached, time.Hour, ""},

@@ -10,11 +10,17 @@ import (
 	"holdfast/tests/lab"
 )
 
-// stallRecordCases are about the records of times without commits.
+// stallRecordCases are about the records and the metrics of crmbridge.
 func stallRecordCases() []routineCase {
 	return []routineCase{{
 		name: "stall-records", run: testStallRecords,
 		expected: "all nodes record a stall of the cluster and a lock on the node with the floating IP as the client sees them",
+	}, {
+		name: "monthly-report", run: testMonthlyReport, ownCluster: true,
+		expected: "each node reports the month of the whole cluster: after an upgrade, without journals, without its own records, and with a node off",
+	}, {
+		name: "default-metrics", run: testDefaultMetrics,
+		expected: "crmbridge serves metrics without a setting, only to nearby clients; it records although the port is taken",
 	}}
 }
 

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"holdfast/internal/corosync"
+	"holdfast/internal/corosync/ask"
 )
 
 // Echo reports whether Corosync delivers a message before ctx ends. It does not while it hangs, or waits for a lost node.
@@ -35,7 +36,7 @@ const pulseLifetime = 2500 * time.Millisecond
 
 // Pulses exchanges one short message a second with the other nodes. Create it with [NewPulses].
 type Pulses struct {
-	outbox  chan message
+	outbox  chan ask.Message
 	arrived chan struct{}
 
 	mu      sync.Mutex
@@ -44,18 +45,18 @@ type Pulses struct {
 }
 
 type pulse struct {
-	message
+	ask.Message
 	received time.Time
 }
 
 // NewPulses returns Pulses that need [Pulses.Run].
 func NewPulses() *Pulses {
-	return &Pulses{outbox: make(chan message, 1), arrived: make(chan struct{}, 1), last: map[corosync.Member]pulse{}}
+	return &Pulses{outbox: make(chan ask.Message, 1), arrived: make(chan struct{}, 1), last: map[corosync.Member]pulse{}}
 }
 
 // Run sends and receives until ctx ends, or Corosync fails.
 func (p *Pulses) Run(ctx context.Context) error {
-	joining, cancel := context.WithTimeout(ctx, sendTimeout)
+	joining, cancel := context.WithTimeout(ctx, ask.SendTimeout)
 	defer cancel()
 	g, err := corosync.JoinGroup(joining, "holdfast-pulse")
 	if err != nil {
@@ -70,7 +71,7 @@ func (p *Pulses) Run(ctx context.Context) error {
 		for ctx.Err() == nil {
 			select {
 			case m := <-p.outbox:
-				if err := send(ctx, g, m); err != nil {
+				if err := ask.Send(ctx, g, m); err != nil {
 					stop(err)
 				}
 			case <-ctx.Done():
@@ -89,7 +90,7 @@ func (p *Pulses) Run(ctx context.Context) error {
 func (p *Pulses) receive(e corosync.GroupEvent) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if m := (message{}); e.Members != nil {
+	if m := (ask.Message{}); e.Members != nil {
 		p.members = e.Members
 		maps.DeleteFunc(p.last, func(m corosync.Member, _ pulse) bool { return !slices.Contains(e.Members, m) })
 	} else if json.Unmarshal(e.Payload, &m) == nil {
@@ -111,7 +112,7 @@ type Round struct {
 // Exchange sends the pulse of this node, as JSON. It waits for its echo, and for a pulse of each node after since, at most
 // until ctx ends.
 func (p *Pulses) Exchange(ctx context.Context, own []byte, since time.Time) Round {
-	m := message{ID: rand.Text(), Answer: own}
+	m := ask.Message{ID: rand.Text(), Answer: own}
 	select {
 	case <-p.outbox: // it is too old by now
 	default:

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"holdfast/internal/corosync"
+	"holdfast/internal/corosync/ask"
 )
 
 // TestExchange plays Corosync for two nodes, one second after another.
@@ -15,12 +16,12 @@ func TestExchange(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p, own, peer := NewPulses(), corosync.Member{Node: 1}, corosync.Member{Node: 2}
 		p.receive(corosync.GroupEvent{Members: []corosync.Member{own, peer}})
-		deliver := func(sender corosync.Member, m message) {
+		deliver := func(sender corosync.Member, m ask.Message) {
 			payload, _ := json.Marshal(m)
 			p.receive(corosync.GroupEvent{Sender: sender, Payload: payload})
 		}
 		echo := func() { deliver(own, <-p.outbox) }
-		both := func() { echo(); deliver(peer, message{ID: "other", Answer: []byte("2")}) }
+		both := func() { echo(); deliver(peer, ask.Message{ID: "other", Answer: []byte("2")}) }
 		for _, step := range []struct {
 			name                string
 			corosync            func()
@@ -29,7 +30,7 @@ func TestExchange(t *testing.T) {
 		}{
 			{"both send", both, 2, true, true},
 			{"Corosync stands still", func() {}, 0, false, false},
-			{"only an old pulse returns", func() { deliver(own, message{ID: "old"}) }, 0, false, false},
+			{"only an old pulse returns", func() { deliver(own, ask.Message{ID: "old"}) }, 0, false, false},
 			{"both send again", both, 2, true, true},
 			{"the peer misses one", echo, 2, true, true},
 			{"the peer hangs", echo, 1, true, false},
