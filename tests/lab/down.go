@@ -74,7 +74,7 @@ func RemoveLeftovers(ctx context.Context, state string) error {
 			return fmt.Errorf("clean up %s: %w", state, err)
 		}
 	}
-	var errs []error
+	errs := []error{labd.RemoveMemoryCgroup(ctx, "/sys/fs/cgroup/memory", labID(state))}
 	for _, name := range []string{labd.NodesDir, labd.SocketFile, daemonFile, keptFile} {
 		errs = append(errs, os.RemoveAll(filepath.Join(state, name)))
 	}

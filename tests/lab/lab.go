@@ -75,6 +75,7 @@ type Options struct {
 	Progress io.Writer // gets a line for each step; may be nil
 	Replace  bool      // end a lab that is running in State, instead of returning ErrUp
 	DiskSize int64     // of the data disk of each new node in bytes; default 3 GiB
+	Memory   int64     // the limit of each node in bytes, from which holdfast-cluster sizes its server; default 2 GiB
 	// Kept is a state directory in which Lab.Keep has left nodes, or "". If they have the image and
 	// packages of these options, they are booted. If Kept is not State, it is left as it is, and
 	// copies of the nodes are booted.
@@ -187,7 +188,7 @@ func start(ctx context.Context, opts Options, state *os.File, tree, hash string)
 	}
 	defer log.Close()
 	config := labd.Config{
-		ID: labID(state.Name()), State: state.Name(), Image: tree, DiskSize: opts.DiskSize, DieWithParent: opts.DieWithParent,
+		ID: labID(state.Name()), State: state.Name(), Image: tree, DiskSize: opts.DiskSize, Memory: opts.Memory, DieWithParent: opts.DieWithParent,
 		Switch: labd.SwitchConfig{Address: Outside, Prefix: Prefix, Port: PowerPort, User: PowerUser, Password: PowerPassword},
 	}
 	for _, n := range Nodes() {

@@ -136,6 +136,7 @@ func (m *machine) Run(c state.Command) state.Result {
 	case has("systemctl show --timestamp"):
 		out = m.showUnit(c.Args[3])
 	case has("systemctl show"): // the server has no arguments
+	case has("nproc"), has("--output=size"): // the server gets the smallest sizes
 	case has("crm_resource --wait"), has("my_print_defaults"), has("apt-mark showhold"), has("dpkg-query --show --showformat=${db:"), has("crm_node --list"), line == "holdfast-backup status":
 	case program == "fence_ipmilan":
 		return m.askFenceDevice(c)

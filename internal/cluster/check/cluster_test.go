@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"holdfast/internal/cluster/check"
+	"holdfast/internal/cluster/plan"
 	"holdfast/internal/cluster/state"
 	"holdfast/internal/cluster/state/statetest"
 )
@@ -89,11 +90,17 @@ func TestSettings(t *testing.T) {
 func TestEqualNodes(t *testing.T) {
 	checkRows(t, "nodes", []row{
 		{"own setting", "RESTART_AFTER=10", nil, `the setting RESTART_AFTER is "10" on db1, but "300" on db2 db3; write the same value`},
-		{"another spelling", "EARLY_TAKEOVER=True|GCACHE_SIZE=256m", nil, ""},
+		{"another spelling", "EARLY_TAKEOVER=True|MAX_BACKLOG=1gb", nil, ""},
 		{"passwords", "HACLUSTER_PASSWORD=xyzzy", sets("wsrep_sst_auth=sst:xyzzy"), ""},
 		{"option of a peer", "", func(m *machine) { m.Peers["db3"].Options["max_connections"] = "77" }, `the option max_connections is "77" on db3, but not set on db1 db2, so`},
 		{"provider option", "", setsProvider("limit=256", "limit=500"), `the option gcs.fc_limit is "256" on db2 db3, but "500" on db1`},
 		{"options that may differ", "", sets("server_id=1", "innodb_buffer_pool_size=9G", "wsrep_node_address=192.0.2.1"), ""},
+		{"a larger machine", "MEMORY=32G", func(m *machine) {
+			m.Write("/proc/meminfo", "MemTotal: 67108864 kB\n")
+			m.Print("nproc", "16\n")
+			m.Write(state.OptionFile, plan.OptionFile(statetest.Settings(t), m.Observe(), plan.Encrypted))
+		}, ""},
+		{"a size of the operator", "", sets("max_connections=151"), `the option max_connections is "151" on db1, but not set on db2 db3`},
 		{"many options", "", func(m *machine) {
 			for i := range 12 {
 				m.Peers["db2"].Options[fmt.Sprint("option", i)] = "1"

@@ -37,7 +37,9 @@ type Settings struct {
 	ToleratedPause, Token, Consensus, Join, SuspectTimeout       int
 	DatabaseMonitor, AddressMonitor, PromoteTimeout, StopTimeout int
 
-	CacheSize, TransferMethod     string
+	Memory                        int    // in MB; 0 for that of the machine
+	CacheSize                     string // "" if it follows from the machine
+	TransferMethod                string
 	Encryption                    string // yes, no, or a step of encrypt
 	EarlyTakeover, AllowNonInnoDB bool
 	RequireTLS                    bool
@@ -66,7 +68,7 @@ func defaults() map[string]string {
 		"ADDRESS_PREFIX": "", "ADDRESS_INTERFACE": "", "READERS": "", "HACLUSTER_PASSWORD": "", "HACLUSTER_PASSWORD_FILE": "",
 		"FENCE_OPTIONS": "", "ALLOW_NO_FENCING": "no", "FENCE_MONITOR": "120",
 		"TOLERATED_PAUSE": "5", "EARLY_TAKEOVER": "yes", "TOKEN": "", "CONSENSUS": "", "LINK_TIMEOUT": "",
-		"JOIN": "50", "SUSPECT_TIMEOUT": "500", "GCACHE_SIZE": "256M", "SST_METHOD": "mariabackup", "ENCRYPTION": "yes",
+		"JOIN": "50", "SUSPECT_TIMEOUT": "500", "MEMORY": "", "GCACHE_SIZE": "", "SST_METHOD": "mariabackup", "ENCRYPTION": "yes",
 		"DATABASE_MONITOR": "1", "ADDRESS_MONITOR": "1", "PROMOTE_TIMEOUT": "3600",
 		"STOP_TIMEOUT": "120", "ALLOW_NON_INNODB": "no",
 		"RESTART_AFTER": "300", "RELEASE_SLOW_NODE": "yes", "MAX_BACKLOG": "1G", "OVERWRITE_INCONSISTENT": "no",
@@ -172,7 +174,7 @@ func (s Settings) Value(key string) string { return s.values[key] }
 // deleted after the setup.
 func (s Settings) Shared() map[string]string {
 	shared := maps.Clone(s.values)
-	maps.DeleteFunc(shared, func(key, _ string) bool { return mayHaveSecret(key) || key == alertCommand })
+	maps.DeleteFunc(shared, func(key, _ string) bool { return mayHaveSecret(key) || key == alertCommand || key == "MEMORY" })
 	if !s.HasFencing() { // the options are not checked then, so a word can be the rest of a password
 		return shared
 	}

@@ -79,7 +79,7 @@ func (g generator) values() (plain, typed map[string]string) {
 		n := 3 + g.IntN(90)
 		set(key, fmt.Sprint(100*n), fmt.Sprint(100*n, g.pick("ms", " ms")), fmt.Sprintf("%d.%ds", n/10, n%10))
 	}
-	for _, key := range []string{"GCACHE_SIZE", "MAX_BACKLOG"} {
+	for _, key := range []string{"MEMORY", "GCACHE_SIZE", "MAX_BACKLOG"} {
 		n, unit := 1+g.IntN(2000), g.pick("m", "g")
 		set(key, fmt.Sprint(n, strings.ToUpper(unit)), fmt.Sprint(n, g.pick("", " "), g.mixCase(unit+g.pick("", "b", "ib"))))
 	}

@@ -107,7 +107,12 @@ func (p *parser) parseTiming() {
 }
 
 func (p *parser) parseServer() {
-	p.CacheSize = p.parseSize("GCACHE_SIZE")
+	if p.values["GCACHE_SIZE"] != "" {
+		p.CacheSize = p.parseSize("GCACHE_SIZE")
+	}
+	if p.values["MEMORY"] != "" {
+		p.Memory, _ = settings.Megabytes(p.parseSize("MEMORY")) // parseSize has the error
+	}
 	p.parseSize("MAX_BACKLOG")
 	if p.TransferMethod = strings.ToLower(p.values["SST_METHOD"]); p.TransferMethod != "mariabackup" && p.TransferMethod != "rsync" {
 		p.failf("SST_METHOD=%s is not supported; set mariabackup or rsync", p.values["SST_METHOD"])

@@ -20,7 +20,7 @@ func withoutReplacedDefaults(template string, o *state.Observation) string {
 	return defaultsPart.ReplaceAllStringFunc(template, func(part string) string {
 		return optionLine.ReplaceAllStringFunc(part, func(line string) string {
 			name, _, _ := strings.Cut(line, "=")
-			name = strings.TrimSpace(name)
+			name = strings.ReplaceAll(strings.TrimSpace(name), "-", "_")
 			if slices.ContainsFunc(spellings(name), o.EarlierOptions().Has) {
 				return "# " + name + ": set in another file"
 			}
@@ -31,7 +31,7 @@ func withoutReplacedDefaults(template string, o *state.Observation) string {
 
 // spellings returns the names of the options that set the same variable as an option.
 func spellings(name string) []string {
-	names := []string{name, "skip_" + name, "disable_" + name, "enable_" + name}
+	names := []string{name, "skip_" + name, "disable_" + name, "enable_" + name, "sst." + name}
 	if name == "binlog_expire_logs_seconds" {
 		names = append(names, "expire_logs_days")
 	}

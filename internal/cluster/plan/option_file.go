@@ -71,7 +71,7 @@ func NewOptionFile(s config.Settings, o *state.Observation, step string) string 
 		transfers = fmt.Sprintf("encrypt = 4\ntca     = %[1]s\ntcert   = %[1]s\ntkey    = %[1]s", state.CertificateFile)
 	}
 	clients, plainTransfers := clientTLS(s, o, transfers != "")
-	template := withoutReplacedDefaults(packaging.OptionFile, o)
+	template := withSizes(withoutReplacedDefaults(packaging.OptionFile, o), s, o)
 	if s.AllowNonInnoDB {
 		template = WithoutMode(template)
 	}
@@ -80,7 +80,7 @@ func NewOptionFile(s config.Settings, o *state.Observation, step string) string 
 		"@LISTEN_ADDRESS@", listen, "@ENCRYPTION@", tls, "@ENCRYPTION_STEP@", step, "@TRANSFER_ENCRYPTION@", transfers+plainTransfers, "@CLIENT_TLS@\n", clients,
 		"@SUSPECT@", GaleraDuration(suspect), "@INACTIVE@", GaleraDuration(3*suspect), "@INSTALL@", GaleraDuration(2*suspect),
 		"@KEEPALIVE@", GaleraDuration(min(max(s.SuspectTimeout/5, 100), 1000)), "@CHECK@", GaleraDuration(min(max(s.SuspectTimeout/10, 30), 500)),
-		"@GCACHE_SIZE@", s.CacheSize, "@SST_METHOD@", s.TransferMethod,
+		"@SST_METHOD@", s.TransferMethod,
 	).Replace(template)
 	return strings.Replace(text, "@OTHER_OPTIONS@", keptProviderOptions(text, o), 1)
 }

@@ -205,10 +205,11 @@ var (
 
 // sharedOptions returns the options of the server that should be the same on all nodes.
 func (o *Observation) sharedOptions() map[string]string {
-	all := o.Options()
+	sizes := Capacity{}.Sizes() // those of the own file follow from each machine
+	all := without(o.Options(), slices.DeleteFunc(o.OwnOptions(), func(own options.Option) bool { return sizes[own.Name] == 0 }))
 	shared := slices.Concat(all, options.ParseProvider(all.Get(Provider))).Map()
 	maps.DeleteFunc(shared, func(name, value string) bool {
-		return name == Provider || ownOption.MatchString(name) || secretOption.MatchString(name) || secretValue.MatchString(value)
+		return name == Provider || name == GCache || ownOption.MatchString(name) || secretOption.MatchString(name) || secretValue.MatchString(value)
 	})
 	return shared
 }

@@ -35,16 +35,22 @@ func newCgroup(ctx context.Context, id string) (cgroup, error) {
 // OwnCgroup returns the path of this process in the unified cgroup hierarchy, without the mount
 // point.
 func OwnCgroup() (string, error) {
-	content, err := os.ReadFile("/proc/self/cgroup")
-	if err != nil {
-		return "", fmt.Errorf("find the cgroup of this process: %w", err)
-	}
-	for line := range strings.Lines(string(content)) {
-		if path, ok := strings.CutPrefix(strings.TrimSpace(line), "0::"); ok {
-			return path, nil
-		}
+	if path, ok := ownCgroup(""); ok {
+		return path, nil
 	}
 	return "", errors.New("this process is in no cgroup of the unified hierarchy; enable cgroup version 2 in the kernel")
+}
+
+// ownCgroup returns the path of this process in the hierarchy of version 1 that has a controller; with "",
+// in the unified one.
+func ownCgroup(controller string) (string, bool) {
+	content, _ := os.ReadFile("/proc/self/cgroup") // then there is none
+	for line := range strings.Lines(string(content)) {
+		if f := strings.SplitN(strings.TrimSpace(line), ":", 3); len(f) == 3 && f[1] == controller {
+			return f[2], true
+		}
+	}
+	return "", false
 }
 
 // child returns the cgroup with this name in c. It does not create it.

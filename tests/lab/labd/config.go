@@ -31,6 +31,8 @@ type Config struct {
 	Switch SwitchConfig
 	// DiskSize is the size of a new data disk in bytes; 0 for defaultDiskSize.
 	DiskSize int64
+	// Memory is the limit of each node in bytes; 0 for defaultMemory.
+	Memory int64
 	// DieWithParent ends the lab when standard input ends. The kernel closes it if the parent is
 	// killed.
 	DieWithParent bool

@@ -190,7 +190,7 @@ func (d *daemon) cleanUp() {
 	if !d.keepDisks {
 		err = errors.Join(err, d.state.RemoveAll(NodesDir))
 	}
-	err = errors.Join(err, d.cgroup.remove(ctx), d.state.RemoveAll(SocketFile))
+	err = errors.Join(err, d.cgroup.remove(ctx), RemoveMemoryCgroup(ctx, memoryMount, d.config.ID), d.state.RemoveAll(SocketFile))
 	if err != nil {
 		log.Printf("clean up the lab: %v", err)
 	}

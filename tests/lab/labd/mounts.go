@@ -39,6 +39,7 @@ func prepareMounts() error {
 		{"detach the host's cgroups", func() error { return unix.Unmount("/sys/fs/cgroup", unix.MNT_DETACH) }},
 		{"mount the unified cgroup hierarchy", func() error { return unix.Mount("cgroup2", cgroupRoot, "cgroup2", 0, "") }},
 		{"mount a tmpfs on /run", func() error { return unix.Mount("tmpfs", "/run", "tmpfs", unix.MS_NOSUID|unix.MS_NODEV, "mode=755") }},
+		{"mount the memory controller of cgroup v1", mountMemoryController},
 		{"create " + rootMountDir, func() error { return os.Mkdir(rootMountDir, 0o755) }},
 	}
 	for _, step := range steps {

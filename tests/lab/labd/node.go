@@ -114,10 +114,14 @@ func (n *node) boot(ctx context.Context) error {
 		return fmt.Errorf("open the node's cgroup: %w", err)
 	}
 	defer dir.Close()
-	cmd := exec.Command(nspawnProgram, "--quiet", "--register=no", "--keep-unit", "--directory="+n.root, "--machine="+n.config.Name,
+	nspawn, err := n.limitMemory()
+	if err != nil {
+		return err
+	}
+	cmd := exec.Command(nspawn[0], append(nspawn[1:], "--quiet", "--register=no", "--keep-unit", "--directory="+n.root, "--machine="+n.config.Name,
 		"--network-veth", "--network-bridge="+bridgeName, "--resolv-conf=off", "--console=read-only", "--kill-signal=SIGRTMIN+3",
 		"--system-call-filter=adjtimex", // processes can read the state of the clock, as on a real machine, but not set the clock
-		"--bind="+n.disk.dataDirectory()+":/"+datadir, "--boot")
+		"--bind="+n.disk.dataDirectory()+":/"+datadir, "--boot")...)
 	cmd.Stdout, cmd.Stderr = n.console, n.console
 	cmd.SysProcAttr = &syscall.SysProcAttr{UseCgroupFD: true, CgroupFD: int(dir.Fd())}
 	if err := cmd.Start(); err != nil {
