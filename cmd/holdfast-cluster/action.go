@@ -147,6 +147,17 @@ func storeCommand() *cobra.Command {
 	}}
 }
 
+// backUpCommand defines the step of setup that lets the other nodes start their backup unit.
+func backUpCommand() *cobra.Command {
+	return &cobra.Command{Use: change.BackUpCommand, Hidden: true, RunE: func(*cobra.Command, []string) error {
+		machine, err := host.Local()
+		if err == nil {
+			machine.Ask(string(state.StartBackup)) // setup reads the result from the next reports
+		}
+		return err
+	}}
+}
+
 // workCommand defines the command of holdfast-change.service.
 func workCommand() *cobra.Command {
 	var a action

@@ -48,7 +48,7 @@ func newCommand() *cobra.Command {
 	root.AddCommand(
 		statusCommand(), checkCommand(), initCommand(), prepareCommand(), setupCommand(), dumpCommand(), importCommand(), convertCommand(),
 		migrateCommand(), upgradeCommand(), restartCommand(), encryptCommand(), rekeyCommand(), renewCommand(), authorityCommand(), abortCommand(),
-		addCommand(), replaceCommand(), removeCommand(), serveCommand(), storeCommand(), workCommand(),
+		addCommand(), replaceCommand(), removeCommand(), serveCommand(), storeCommand(), backUpCommand(), workCommand(),
 	)
 	return root
 }

@@ -30,13 +30,13 @@ func observeSettled(ctx context.Context, machine host.Machine) *state.Observatio
 	}
 }
 
-// findLastingFailures returns the failures after a setup. Just then a node can be too busy to answer, or still be applying
+// findLastingFailures returns the failures and the warnings after a setup. Just then a node can be too busy to answer, or still be applying
 // a change, so a failure counts only if it is found three times.
 func findLastingFailures(ctx context.Context, machine host.Machine, s config.Settings) []check.Finding {
 	for attempt := 1; ; attempt++ {
-		failures := check.Failures(check.AfterSetup(s, observeSettled(ctx, machine)))
-		if len(failures) == 0 || attempt == 3 || ctx.Err() != nil {
-			return failures
+		findings := check.AfterSetup(s, observeSettled(ctx, machine))
+		if check.Verdict(findings) == nil || attempt == 3 || ctx.Err() != nil {
+			return findings
 		}
 		time.Sleep(time.Second)
 	}

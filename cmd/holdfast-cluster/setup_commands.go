@@ -32,7 +32,8 @@ device with password_script, or add it to the file afterwards.`,
     --password-file /root/hacluster --fence-agent fence_ipmilan \
     --fence-options 'lanplus=1 username=admin password_script=/root/ipmi' \
     --fence-options db1:ip=10.0.0.1 --fence-options db2:ip=10.0.0.2 \
-    --fence-options db3:ip=10.0.0.3`,
+    --fence-options db3:ip=10.0.0.3 \
+    --backup-store sftp:backup@store.example.com:/srv/holdfast`,
 	}
 	flags := c.Flags()
 	flags.SortFlags = false
@@ -43,6 +44,8 @@ device with password_script, or add it to the file afterwards.`,
 		"READERS":                 flags.String("readers", "", "Floating `IPs` for reading, separated by commas."),
 		"HACLUSTER_PASSWORD_FILE": flags.String("password-file", "", "A `FILE` with the password of the user hacluster."),
 		"FENCE_AGENT":             flags.String("fence-agent", "", "The fence `AGENT`, or none for no fencing."),
+		"BACKUP_STORE":            flags.String("backup-store", "", "The `STORE` for the backups, such as sftp:USER@HOST:/PATH."),
+		"BACKUP_PASSWORD_FILE":    flags.String("backup-password-file", "", "A `FILE` with the password that encrypts them; default "+config.BackupPasswordFile+"."),
 	}
 	flags.StringArrayVar(&fenceOptions, "fence-options", nil, "`OPTIONS` of the fence agent; with NODE: before them, only for that node.")
 	flags.BoolVar(&a.task.Force, "force", false, "Replace a file with other settings.")
@@ -73,6 +76,10 @@ machine that belongs to another cluster. It disables mariadb.service, and stops
 a server that Pacemaker has not started. It starts pcsd.service, and writes the
 option file 70-holdfast-galera.cnf; the previous one gets the suffix .old. It
 issues a certificate, and stores the secrets of new fence devices for root.
+With BACKUP_STORE, it writes the settings and the password of holdfast-backup.
+
+The option file turns the binary logs on, and has sizes that follow from this
+machine. The same options in any other file take precedence.
 
 The server uses only the last file that sets wsrep_provider_options. So prepare
 copies the provider options of other files into its own, except for socket.ssl
@@ -91,9 +98,10 @@ func setupCommand() *cobra.Command {
 		Use:   "setup [OPTION...]",
 		Short: "create the cluster, or apply changed settings; run it on one node",
 		Long: `Creates and starts the cluster, with fence devices, the servers, the floating
-IPs and their constraints, and waits until all of them run. At the end, it shows
-the problems that check finds, except for updates. The exit status is 1 if there
-is one, or if a part could not be checked.
+IPs and their constraints, and waits until all of them run. It loads the time
+zones into a new cluster. With BACKUP_STORE, it creates the store, and waits for
+the first proven backup. At the end, it shows what check finds, except for
+updates. The exit status is 1 for a problem, or if a part could not be checked.
 
 In an existing cluster, it applies changed settings of Corosync, the fence
 devices, the agents and the floating IPs. If the cluster has another name or
@@ -129,9 +137,10 @@ func checkCommand() *cobra.Command {
 		Use:   "check [OPTION...]",
 		Short: "list problems with their remedies; change nothing",
 		Long: `Looks for problems, and prints a remedy for each. A line begins with ok, with
-WRONG, or with - if something could not be checked. The exit status is 0 only if
-all lines begin with ok. With --settings on a machine without a cluster that is
-no node, it only checks that file.
+WRONG, with WARN for a lack that you may accept, or with - if something could
+not be checked. The exit status is 0 only if all lines begin with ok or WARN.
+With --settings on a machine without a cluster that is no node, it only checks
+that file.
 
 On a node, it checks the packages, the addresses, the option files, pcsd on all
 nodes, large packets and packet loss on the link to each of them, the fence
@@ -143,6 +152,10 @@ for the agents that does not work, variables that can lose writes or return old
 data, tables that are not replicated or have no primary key, events that run on
 no node or on several, a gcache that is too small, a disk that is 80% full, and
 settings, options, tables, accounts or time zones that differ between nodes.
+
+A buffer pool that does not suit the machine, and a server without binary logs,
+are wrong, or a warning if your own option file asks for them. A problem of the
+backups is wrong. No backup store, no time zones and no metrics are warnings.
 
 Each node with a running server must follow Galera's views, and each floating IP
 with an early takeover must have a successor, if another node can run it. Both

@@ -25,7 +25,7 @@ const runOnce = `sh -ec "$1"`
 // holdfast-cluster after each change. Configure replaces the interactive commands.
 func (f *fixture) installAsInHandbook(t *testing.T, node string) {
 	t.Helper()
-	for _, deb := range f.options.Debs {
+	for _, deb := range f.productionPackages(t) {
 		if err := f.CopyToNode(t.Context(), node, deb, "/root/"+filepath.Base(deb)); err != nil {
 			t.Fatal(err)
 		}

@@ -29,6 +29,8 @@ func table() []row {
 		scenario("mixed-faults", long, testMixedFaults),
 		scenario("migrate-absent-keys", long, testMigrateAbsentKeys),
 		scenario("migrate-old-values", long, testMigrateOldValues),
+		scenario("production", long, testProduction),
+		scenario("old-cluster-sizes", long, testOldClusterGetsSizes),
 		scenario("administration", long, testAdministration),
 		scenario("ra-tester", long, func(t *testing.T) { testScenarios(t, startLab(t)) }),
 		scenario("crmbridge", long, testCrmbridge),

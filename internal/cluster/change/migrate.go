@@ -24,6 +24,7 @@ func (t Task) Migrate() step.Plan {
 		t.unlessDry(t.decide(func(o *state.Observation, c state.Cluster) step.Plan {
 			return step.Sequence(refuse(plan.MissingLinkOption(t.Settings, o.Corosync())), refuse(plan.Pending(t.Settings, o, c)))
 		})),
+		t.firstBackup(),
 		step.Decide(func(o *state.Observation) step.Plan {
 			return step.If(plan.Unencrypted(t.Settings, o) != "", step.Sayf("next: %s", plan.Unencrypted(t.Settings, o)))
 		}))
@@ -42,7 +43,7 @@ func (t Task) requireMigratable(o *state.Observation, c state.Cluster) step.Plan
 	reports, reason := o.Reports(state.Configuration), c.NotRunning(t.Settings, t.Names())
 	return step.Sequence(
 		refuse(plan.OlderNodes(reports)),
-		step.Decide(t.requireSetup),
+		step.Decide(t.requireSetup), t.requirePackages(),
 		each(t.Names(t.Node), func(node string) step.Plan { return t.requireSameSettings(node, reports[node].Settings) }),
 		step.If(reason != "", step.Failf("migrate needs all nodes in service, but %s; see holdfast-cluster status", reason)),
 		t.requireReplicatedTables(),

@@ -19,6 +19,7 @@ func (t Task) Prepare() step.Plan {
 		step.Decide(func(o *state.Observation) step.Plan {
 			return step.Sequence(
 				refuse(o.Corosync().Foreign(t.Name)),
+				t.prepareBackups(),
 				// pcs refuses to create a cluster on such a node.
 				step.If(o.Corosync().IsDefault(), step.Change("Debian's default one-node cluster removed", "pcs", "cluster", "destroy", "--force")))
 		}),

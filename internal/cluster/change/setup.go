@@ -22,13 +22,14 @@ func (t Task) Setup() step.Plan {
 		t.authenticate(t.Names()),
 		step.Decide(func(o *state.Observation) step.Plan {
 			if !o.Corosync().IsCluster() {
-				return step.Sequence(t.warnOfTiming(o), t.createCluster(o), t.finishCluster())
+				return step.Sequence(t.warnOfTiming(o), t.createCluster(o), t.finishCluster(), t.loadTimeZones(true))
 			}
 			return step.Sequence(t.warnOfTiming(o), t.startCluster(o),
 				step.Decide(func(o *state.Observation) step.Plan { return refuse(plan.OlderNodes(o.Reports(state.Activity))) }),
-				t.configureCluster(),
+				t.configureCluster(), t.loadTimeZones(false),
 				step.Decide(func(o *state.Observation) step.Plan { return refuse(plan.MissingLinkOption(t.Settings, o.Corosync())) }))
-		}))
+		}),
+		t.firstBackup())
 }
 
 // configureCluster applies the settings to Corosync and Pacemaker. With long timeouts, but no early takeover, the loss of

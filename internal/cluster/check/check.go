@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	"holdfast/internal/cluster/config"
 	"holdfast/internal/cluster/plan"
@@ -19,6 +20,7 @@ type Level string
 const (
 	OK      Level = "ok"
 	Wrong   Level = "wrong"   // the text has the remedy
+	Warning Level = "warning" // the cluster lacks something that an operator may do without; the text has the remedy
 	Unknown Level = "unknown" // the text says why it could not be checked
 )
 
@@ -31,7 +33,7 @@ type Finding struct {
 
 // String returns the line for people, and for the programs that read the released output.
 func (f Finding) String() string {
-	return fmt.Sprintf("%-6s %-9s %s", map[Level]string{OK: "ok", Wrong: "WRONG", Unknown: "-"}[f.Level], f.Subject, f.Text)
+	return fmt.Sprintf("%-6s %-9s %s", map[Level]string{OK: "ok", Wrong: "WRONG", Warning: "WARN", Unknown: "-"}[f.Level], f.Subject, f.Text)
 }
 
 // Problems returns the findings that are wrong.
@@ -41,7 +43,7 @@ func Problems(findings []Finding) []Finding {
 
 // Failures returns the findings that are wrong, and those that could not be checked.
 func Failures(findings []Finding) []Finding {
-	return slices.DeleteFunc(slices.Clone(findings), func(f Finding) bool { return f.Level == OK })
+	return slices.DeleteFunc(slices.Clone(findings), func(f Finding) bool { return f.Level == OK || f.Level == Warning })
 }
 
 // Verdict returns an error unless everything was checked, and is right.
@@ -73,6 +75,7 @@ func (c *checker) add(level Level, format string, args ...any) {
 
 func (c *checker) okf(format string, args ...any)      { c.add(OK, format, args...) }
 func (c *checker) wrongf(format string, args ...any)   { c.add(Wrong, format, args...) }
+func (c *checker) warnf(format string, args ...any)    { c.add(Warning, format, args...) }
 func (c *checker) unknownf(format string, args ...any) { c.add(Unknown, format, args...) }
 
 // wrong adds each message that is not "" as a problem.
@@ -101,12 +104,17 @@ func Run(s config.Settings, o *state.Observation) []Finding {
 	return run(s, o, func(string) bool { return true })
 }
 
-// AfterSetup returns the findings about the cluster. Pending updates do not make its setup wrong, and new options
-// of the servers come after it; see [NextCommand].
+// AfterSetup returns the findings about the cluster that are not ok. Pending updates do not make its setup wrong, nor do
+// backups that the settings do not ask for; and new options of the servers come after it, see [NextCommand].
 func AfterSetup(s config.Settings, o *state.Observation) []Finding {
 	findings := run(s, o, func(subject string) bool { return subject != "updates" })
 	later := []string{PendingRestart(o), pendingOptions(s, o)}
-	return slices.DeleteFunc(findings, func(f Finding) bool { return slices.Contains(later, f.Text) })
+	for i, f := range findings {
+		if f.Level == Wrong && (strings.HasSuffix(f.Text, applyOptions) || f.Subject == "backup" && s.Backup.Store == "") {
+			findings[i].Level = Warning
+		}
+	}
+	return slices.DeleteFunc(findings, func(f Finding) bool { return f.Level == OK || slices.Contains(later, f.Text) })
 }
 
 // NextCommand returns what a setup has left to another command, with that command, or "".
@@ -183,7 +191,7 @@ func nodeParts() []part {
 		{"cluster", (*checker).checkMembership}, {"server", (*checker).checkPreparation}, {"server", (*checker).checkOptionFiles},
 		{"node", (*checker).checkPcsd}, {"network", (*checker).checkPackets}, {"fencing", (*checker).checkFenceDevices}, {"encryption", (*checker).checkEncryption},
 		{"secrets", (*checker).checkSecrets}, {"clock", (*checker).checkClock}, {"updates", (*checker).checkUpdates},
-		{"alerts", (*checker).checkAlertCommand},
+		{"alerts", (*checker).checkAlertCommand}, {"backup", (*checker).checkBackupFiles},
 	}
 }
 
@@ -195,6 +203,8 @@ func clusterParts() []part {
 		{"agents", (*checker).checkAgentAccount}, {"writes", (*checker).checkWrites}, {"data", (*checker).checkEqualData},
 		{"disk", (*checker).checkDisks},
 		{"tables", (*checker).checkTables}, {"events", (*checker).checkEvents}, {"tls", (*checker).checkClientTLS}, {"gcache", (*checker).checkCaches},
+		{"memory", (*checker).checkSizes}, {"logs", (*checker).checkBinaryLogs}, {"zones", (*checker).checkTimeZones},
+		{"backup", (*checker).checkBackups}, {"metrics", (*checker).checkMetrics},
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"holdfast/internal/cluster/check"
 	"holdfast/internal/cluster/state"
@@ -20,7 +21,7 @@ type row struct {
 	name     string
 	settings string // lines, separated by |
 	change   func(*machine)
-	want     string // a part of each finding, one a line; it is WRONG unless it begins with "- "
+	want     string // a part of each finding, one a line; it is WRONG unless it begins with "- " or "WARN "
 }
 
 func lines(settings string) []string {
@@ -43,7 +44,8 @@ func checkRows(t *testing.T, subject string, rows []row) {
 			got := slices.DeleteFunc(all, func(f check.Finding) bool { return f.Level == check.OK })
 			if !slices.EqualFunc(got, slices.Collect(strings.Lines(r.want)), func(f check.Finding, want string) bool {
 				want, isUnknown := strings.CutPrefix(strings.TrimSpace(want), "- ")
-				return strings.Contains(f.Text, want) && isUnknown == (f.Level == check.Unknown)
+				want, isWarning := strings.CutPrefix(want, "WARN ")
+				return strings.Contains(f.Text, want) && isUnknown == (f.Level == check.Unknown) && isWarning == (f.Level == check.Warning)
 			}) {
 				t.Errorf("found %q\nwant\n%s", got, r.want)
 			}
@@ -87,13 +89,15 @@ func all(changes ...func(*machine)) func(*machine) {
 
 func TestHealthyNode(t *testing.T) {
 	var subjects []string
-	for _, f := range check.Run(statetest.Settings(t), statetest.Healthy(t).Observe()) {
+	m := statetest.Healthy(t)
+	backedUp(time.Hour)(m)
+	for _, f := range check.Run(statetest.Settings(t), m.Observe()) {
 		if subjects = append(subjects, f.Subject); f.Level != check.OK {
 			t.Error(f)
 		}
 	}
 	const want = "settings packages address interface cluster server node network fencing encryption secrets clock updates " +
-		"service takeover votes transfer fencing settings nodes agents writes data disk tables events tls gcache"
+		"service takeover votes transfer fencing settings nodes agents writes data disk tables events tls gcache memory logs zones backup metrics"
 	if got := strings.Join(slices.Compact(subjects), " "); got != want {
 		t.Errorf("checked %s\nwant %s", got, want)
 	}
@@ -197,7 +201,8 @@ func TestOptionFiles(t *testing.T) {
 		{"mounted", "", all(volume, prints("mountpoint -q /data", "")), ""},
 		{"hidden password", "", func(m *machine) { m.WriteOptions(statetest.EarlierFile, "wsrep_sst_auth=sst:xyzzy") }, "wsrep_sst_auth=******** in"},
 		{"flow control", "", setsProvider("limit=256", "limit=500"), ""},
-		{"cache", "", setsProvider("256M", "1M"), "gcache.size=1M in wsrep_provider_options of " + later + " overrides the value 256M"},
+		{"cache of the operator", "", setsProvider("256M", "1M"), "does not match the settings; run: holdfast-cluster prepare\nrun holdfast-cluster prepare, and then remove"},
+		{"cache", "GCACHE_SIZE=256M", setsProvider("256M", "1M"), "gcache.size=1M in wsrep_provider_options of " + later + " overrides the value 256M"},
 		{"provider option missing", "", setsProvider("gcache.recover=yes;", ""), "overrides that of 70-holdfast-galera.cnf, but lacks gcache.recover; run"},
 		{"provider option to copy", "", setsProvider("=256M", "=256M; pc.weight=2"), "does not match the settings; run: holdfast-cluster prepare"},
 		{"TLS disabled without effect", "", func(m *machine) { m.WriteOptions(statetest.EarlierFile, "wsrep_provider_options=socket.ssl=no") },

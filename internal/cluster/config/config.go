@@ -42,6 +42,7 @@ type Settings struct {
 	TransferMethod                string
 	Encryption                    string // yes, no, or a step of encrypt
 	EarlyTakeover, AllowNonInnoDB bool
+	Backup                        Backup
 	RequireTLS                    bool
 
 	Warnings []string // about lines that may not mean what their author has intended
@@ -74,6 +75,7 @@ func defaults() map[string]string {
 		"RESTART_AFTER": "300", "RELEASE_SLOW_NODE": "yes", "MAX_BACKLOG": "1G", "OVERWRITE_INCONSISTENT": "no",
 		"DRAIN_TIMEOUT": "500", "CATCH_UP_TIMEOUT": "500", "FRESH_READS": "yes",
 		"REQUIRE_TLS": "no", alertCommand: "",
+		"BACKUP_STORE": "", "BACKUP_PASSWORD": "", "BACKUP_PASSWORD_FILE": "", "BACKUP_OPTIONS": "",
 	}
 }
 
@@ -119,12 +121,13 @@ func Parse(path, text, hostname string) (Settings, error) {
 	p.parseFencing()
 	p.parseTiming()
 	p.parseServer()
+	p.parseBackup()
 	p.parseAlertCommand()
 	return p.Settings, p.err
 }
 
 func mayHaveSecret(key string) bool {
-	return strings.HasPrefix(key, "HACLUSTER_") || strings.HasPrefix(key, "FENCE_OPTIONS")
+	return strings.HasPrefix(key, "HACLUSTER_") || strings.HasPrefix(key, "FENCE_OPTIONS") || strings.HasPrefix(key, "BACKUP_")
 }
 
 // parser keeps the first error, because the later ones can follow from it.

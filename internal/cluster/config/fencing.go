@@ -47,7 +47,7 @@ func (s Settings) SettingWithSecret() string {
 	if s.Password != "" {
 		return "HACLUSTER_PASSWORD"
 	}
-	return ""
+	return s.Backup.settingWithSecret()
 }
 
 // HasFencing reports whether the cluster has fence devices.

@@ -66,6 +66,8 @@ func (g generator) values() (plain, typed map[string]string) {
 	set("FENCE_AGENT", "fence_ipmilan")
 	set("FENCE_OPTIONS", "ip=192.0.2.9 password="+g.secret(`$\#=,`))
 	set("FENCE_OPTIONS_db2", "port=2")
+	set("BACKUP_STORE", "rest:https://me:"+g.secret(`$\#,`)+"@store/a")
+	set("BACKUP_OPTIONS", "KEEP_CHAINS=8 AWS_SECRET_ACCESS_KEY="+g.secret(`$\#=,`))
 	set("HACLUSTER_PASSWORD", g.secret(`$\#=,`))
 	for _, key := range []string{"EARLY_TAKEOVER", "ENCRYPTION", "ALLOW_NON_INNODB", "ALLOW_NO_FENCING", "FRESH_READS", "RELEASE_SLOW_NODE", "OVERWRITE_INCONSISTENT"} {
 		words := [][]string{{"yes", "true", "on"}, {"no", "false", "off"}}[g.IntN(2)]
@@ -122,7 +124,7 @@ func TestMessagesHaveNoPartOfASecret(t *testing.T) {
 		case 0:
 			values["HACLUSTER_PASSWORD"] = secret
 		case 1:
-			values["HACLUSTER_PASSWORD_FILE"] = secret
+			values[g.pick("HACLUSTER_PASSWORD_FILE", "BACKUP_PASSWORD", "BACKUP_PASSWORD_FILE", "BACKUP_STORE", "BACKUP_OPTIONS")] = secret
 		case 2:
 			values[g.pick("FENCE_OPTIONS", "FENCE_OPTIONS_db1")] = g.pick("password=", "password='", "password = ", "proxy=http://a:") + secret + g.pick("", "'", "@b c=d")
 		default: // a lost line break

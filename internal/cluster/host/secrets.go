@@ -2,7 +2,6 @@ package host
 
 import (
 	"context"
-	"fmt"
 	"io"
 	"time"
 
@@ -35,8 +34,5 @@ func (m Machine) storeFenceSecrets(ctx context.Context, log io.Writer, targets [
 	if len(targets) == 0 {
 		return
 	}
-	r, t := Runner{Machine: m, Stdout: log, Stderr: log}, change.Task{Settings: m.Observe().NodeSettings(), Node: m.Node}
-	if err := r.Run(ctx, t.WriteFenceSecrets(targets)); err != nil {
-		fmt.Fprintln(log, err)
-	}
+	m.runAsService(ctx, log, change.Task{Settings: m.Observe().NodeSettings(), Node: m.Node}.WriteFenceSecrets(targets))
 }

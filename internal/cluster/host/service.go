@@ -30,6 +30,9 @@ func (m Machine) Serve(ctx context.Context, log io.Writer) {
 						return converter.Answer(ctx, question)
 					}
 					m.storeFenceSecrets(ctx, log, state.Question(question).StoreTargets())
+					if state.Question(question) == state.StartBackup {
+						m.runAsService(ctx, log, change.StartBackupUnit())
+					}
 					answer, _ := json.Marshal(plan.Report(m.Observe(), state.Question(question))) // it has only plain values
 					return answer
 				})
@@ -49,6 +52,14 @@ func (m Machine) Serve(ctx context.Context, log io.Writer) {
 				return m.startWorker()
 			})
 		})
+}
+
+// runAsService carries out a plan that another node has asked for, and logs its error.
+func (m Machine) runAsService(ctx context.Context, log io.Writer, p step.Plan) {
+	r := Runner{Machine: m, Stdout: log, Stderr: log}
+	if err := r.Run(ctx, p); err != nil {
+		fmt.Fprintln(log, err)
+	}
 }
 
 // Repeat calls do every second until ctx ends, and logs each error that differs from the one before.

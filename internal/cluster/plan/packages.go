@@ -18,6 +18,9 @@ func MissingPackages(s config.Settings, o *state.Observation) string {
 	if s.TransferMethod == "rsync" && s.Encryption == Encrypted {
 		required = append(required, [2]string{"stunnel", "stunnel4"})
 	}
+	if s.Backup.Store != "" {
+		required = append(required, [2]string{"holdfast-backup", "holdfast-backup"})
+	}
 	var missing []string
 	for _, r := range required {
 		if file, name := r[0], r[1]; !o.HasProgram(file) && (file[0] != '/' || !o.Exists(file)) {

@@ -93,6 +93,9 @@ func nodeDifferences(s config.Settings, o *state.Observation) []string {
 	} else if o.IsStartedBefore(file.Modified) {
 		subjects = append(subjects, "the running server")
 	}
+	if files, _ := BackupFiles(s, o); len(files) > 0 { // a conflict is a finding of its own
+		subjects = append(subjects, "backup.conf")
+	}
 	if server, err := o.Server(); err == nil && RunningMode(s, o, server.Mode) != server.Mode {
 		subjects = append(subjects, "wsrep_mode")
 	}

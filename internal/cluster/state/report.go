@@ -61,13 +61,15 @@ type Report struct {
 	IsHalfInstalled  bool                 `json:"half_installed,omitempty"`
 	Differences      []string             `json:"differences,omitempty"` // from its settings; only in the answer to another node
 
-	Settings map[string]string `json:"settings,omitempty"`
-	Options  map[string]string `json:"options,omitempty"`
-	Events   *Events           `json:"events,omitempty"`
+	Settings     map[string]string `json:"settings,omitempty"`
+	Options      map[string]string `json:"options,omitempty"`
+	Events       *Events           `json:"events,omitempty"`
+	LacksMetrics bool              `json:"no_metrics,omitempty"`
 
 	Replica   *Replica     `json:"replica,omitempty"`
 	ClientTLS *ClientTLS   `json:"client_tls,omitempty"`
 	Fencing   *FenceReport `json:"fencing,omitempty"`
+	BackupRun *BackupRun   `json:"backup_run,omitempty"`
 }
 
 // Progress is the part of a node in its last request.
@@ -111,6 +113,8 @@ func (o *Observation) Report(q Question) Report {
 	}
 	if q == Certificates {
 		r.ClientTLS = o.clientTLS()
+	} else if q == BackupProgress {
+		r.BackupRun = o.backupRun()
 	} else if q.isAboutFencing() {
 		r.Fencing = o.fenceReport(o.NodeSettings(), q)
 	}
@@ -128,7 +132,7 @@ func (o *Observation) Report(q Question) Report {
 		if s, err := o.Settings(); err == nil {
 			r.Settings = s.Shared()
 		}
-		r.Options, r.Events = o.sharedOptions(), o.events()
+		r.Options, r.Events, r.LacksMetrics = o.sharedOptions(), o.events(), !o.Exists(MetricsFile)
 	}
 	return r
 }

@@ -78,11 +78,16 @@ func (o *Observation) Query(statements string, timeout time.Duration) ([][]strin
 
 // Statement returns the command that runs a statement, with an account that can log in.
 func (o *Observation) Statement(statement string) []string {
+	return append(o.Client(), "--execute="+statement)
+}
+
+// Client returns the command of [Observation.Statement], for statements on its standard input.
+func (o *Observation) Client() []string {
 	client := []string{Client}
 	if !o.Output(Client, "--execute="+NoCausalReads).OK() && o.Unit(MariaDB).IsActive() {
 		client = []string{"runuser", "--user", "mysql", "--", Client, "--no-defaults", "--socket=" + o.socket(), "--user=mysql"}
 	}
-	return append(client, "--execute="+statement)
+	return client
 }
 
 // Server is the state of a running server.

@@ -13,6 +13,12 @@ import (
 // the host's /run.
 const rootMountDir = "/run/nodes"
 
+// SharedDirectory is the same on all nodes, as a network file system is. It is in memory, and ends with the lab.
+const (
+	SharedDirectory = "/mnt/shared"
+	sharedSource    = "/run/shared"
+)
+
 // RootPath returns the root directory of a node in the mount namespace of the lab daemon.
 func RootPath(node string) string { return filepath.Join(rootMountDir, node) }
 
@@ -40,6 +46,7 @@ func prepareMounts() error {
 		{"mount the unified cgroup hierarchy", func() error { return unix.Mount("cgroup2", cgroupRoot, "cgroup2", 0, "") }},
 		{"mount a tmpfs on /run", func() error { return unix.Mount("tmpfs", "/run", "tmpfs", unix.MS_NOSUID|unix.MS_NODEV, "mode=755") }},
 		{"mount the memory controller of cgroup v1", mountMemoryController},
+		{"create " + sharedSource, func() error { return os.Mkdir(sharedSource, 0o755) }},
 		{"create " + rootMountDir, func() error { return os.Mkdir(rootMountDir, 0o755) }},
 	}
 	for _, step := range steps {

@@ -121,7 +121,7 @@ func (n *node) boot(ctx context.Context) error {
 	cmd := exec.Command(nspawn[0], append(nspawn[1:], "--quiet", "--register=no", "--keep-unit", "--directory="+n.root, "--machine="+n.config.Name,
 		"--network-veth", "--network-bridge="+bridgeName, "--resolv-conf=off", "--console=read-only", "--kill-signal=SIGRTMIN+3",
 		"--system-call-filter=adjtimex", // processes can read the state of the clock, as on a real machine, but not set the clock
-		"--bind="+n.disk.dataDirectory()+":/"+datadir, "--boot")...)
+		"--bind="+n.disk.dataDirectory()+":/"+datadir, "--bind="+sharedSource+":"+SharedDirectory, "--boot")...)
 	cmd.Stdout, cmd.Stderr = n.console, n.console
 	cmd.SysProcAttr = &syscall.SysProcAttr{UseCgroupFD: true, CgroupFD: int(dir.Fd())}
 	if err := cmd.Start(); err != nil {

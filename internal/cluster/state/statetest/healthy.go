@@ -109,12 +109,14 @@ func newHealthy(t testing.TB) *Machine {
 	m.Print("s_client", m.Read(state.CertificateFile))
 	m.Print(state.RequiredTLSQuery, "0\n")
 	m.Write("/var/lib/apt/lists/partial", "")
+	m.Write(state.MetricsFile, "[::]:19202")
 	m.Write(state.DisksFile, `[{"directory": "/var/lib/mysql", "size": 1000, "free": 600, "binary_logs": 100}]`)
 	m.Edit(state.DisksFile, func(f *File) { f.Modified = m.Time })
 	for part, output := range map[string]string{
 		"ip -o address show": "2: eth0", "route list match": "192.168.205.0/24 dev eth0", "ip link show": "", "fence_redfish": "Status: ON",
 		"timedatectl": "yes\n", "apt-get": "", "Package-Blacklist": "galera-\nmariadb-\n", "crmbridge history": "[]",
 		"SHOW GRANTS": "GRANT ALL PRIVILEGES ON *.* TO `mysql`@`localhost` IDENTIFIED VIA unix_socket\n",
+		"SELECT @@GLOBAL.innodb_buffer_pool_size": "134217728\n", "SELECT @@GLOBAL.log_bin": "1\n", "SELECT CONVERT_TZ": "1\n",
 		"SELECT @@GLOBAL.innodb_flush_log_at_trx": "1\n", "SELECT @@GLOBAL.wsrep_notify_cmd": "/usr/lib/holdfast/notify\n",
 		"information_schema.TABLES": "shop.orders\tInnoDB\nshop.orders\tPRI\n", state.EventsQuery: "\tOFF\n",
 		"dpkg-query":       "galera-4\t26.4.23-0+deb12u1\nholdfast-agents\t0.2\nmariadb-server\t1:10.11.14-0+deb12u2\npacemaker:amd64\t2.1.5-1\n",
