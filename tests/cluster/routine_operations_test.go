@@ -301,7 +301,6 @@ func testHandbook(t *testing.T, f *fixture) {
 		"move vip db2": func() {
 			f.waitStatus(t, "db1", "the floating IP on db2", func(s clusterStatus) bool { return slices.Equal(s.Running("vip"), []string{"db2"}) })
 		},
-		"ALTER TABLE orders": func() { f.runSQL(t, "db2", "SET SESSION wsrep_sync_wait=1; SELECT note FROM shop.orders") },
 		"mariadb-backup": func() {
 			// MariaDB 10.11 calls the file xtrabackup_galera_info, and 11.8 mariadb_backup_galera_info.
 			if found := f.countNodesWithFile(t, "/var/backups/mariadb/*/*_galera_info"); found != 1 {
@@ -312,9 +311,6 @@ func testHandbook(t *testing.T, f *fixture) {
 	for _, b := range readGuide(t, "handbook.md") {
 		node := b.where
 		switch {
-		case strings.Contains(b.commands, "ALTER TABLE orders"):
-			node = "db1"
-			f.runSQL(t, node, "CREATE DATABASE IF NOT EXISTS shop; CREATE OR REPLACE TABLE shop.orders (n INT PRIMARY KEY)")
 		case node == "example": // the installation, which testInterruptedSetup runs
 			continue
 		case !slices.Contains(lab.NodeNames(), node):

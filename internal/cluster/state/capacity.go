@@ -102,7 +102,7 @@ func (c Capacity) Sizes() map[string]int {
 		"max_connections":        min(max(c.Memory/8, 151), 4000),
 		"table_open_cache":       tables,
 		"table_definition_cache": tables,
-		"sst.backup_threads":     min(max(c.CPUs, 2), 8),
+		"sst.backup_threads":     min(max(c.CPUs, 2), 4), // they share one encrypted connection
 	}
 }
 

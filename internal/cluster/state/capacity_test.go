@@ -64,8 +64,8 @@ func TestSizes(t *testing.T) {
 		{gb, 10 * gb, 1}:        "128 96 256 151 2000 2",
 		{2 * gb, 100 * gb, 2}:   "512 128 256 256 2000 2",
 		{8 * gb, 200 * gb, 4}:   "4736 1184 1024 1024 4096 4",
-		{64 * gb, 999 * gb, 32}: "44928 4096 4096 4000 8000 8",
-		{64 * gb, 20 * gb, 32}:  "44928 640 640 4000 8000 8",
+		{64 * gb, 999 * gb, 32}: "44928 4096 4096 4000 8000 4",
+		{64 * gb, 20 * gb, 32}:  "44928 640 640 4000 8000 4",
 	} {
 		s := c.Sizes()
 		if got := fmt.Sprint(s[state.BufferPool], s["innodb_log_file_size"], s[state.GCache], s["max_connections"], s["table_open_cache"], s["sst.backup_threads"]); got != want {
