@@ -10,6 +10,7 @@ import (
 
 	"holdfast/agents/internal/admission"
 	"holdfast/agents/internal/floating"
+	"holdfast/agents/internal/replicas"
 	"holdfast/agents/ipaddr2/plan"
 	"holdfast/internal/nodestate"
 	"holdfast/internal/pacemaker"
@@ -24,6 +25,8 @@ const (
 	cibTimeout = time.Second
 	// answerTimeout is the time in which a machine with the address answers.
 	answerTimeout = 300 * time.Millisecond
+	// replicasTimeout limits two small commits.
+	replicasTimeout = 250 * time.Millisecond
 	// silenceLimit is how long a lost holder that does not follow the rules must not answer before it counts as gone.
 	silenceLimit = 5 * time.Second
 )
@@ -103,6 +106,9 @@ func (a *agent) admit(ctx context.Context, req *ocf.Request, s settings, now *si
 			return err
 		}
 	}
+	if isWriter && lag == nil {
+		a.admitReplicas(ctx, req)
+	}
 	defer a.admission.Lock(ctx)()
 	var err error
 	if isWriter {
@@ -132,6 +138,16 @@ func (a *agent) catchUp(ctx context.Context, s settings) error {
 	ctx, cancel := limitWait(ctx, s.catchUp)
 	defer cancel()
 	return a.admission.CatchUp(ctx)
+}
+
+// admitReplicas prepares the binary logs for the replicas of the last holder. If that fails, one of them may stop with an
+// error, which must not keep the other clients waiting.
+func (a *agent) admitReplicas(ctx context.Context, req *ocf.Request) {
+	ctx, cancel := limitWait(ctx, replicasTimeout)
+	defer cancel()
+	if err := replicas.Admit(ctx, a.admission.Socket()); err != nil {
+		req.Log.Info("could not prepare the binary logs for replicas; holdfast-takeover.service tries again", "error", err)
+	}
 }
 
 // prepareSessions sets whether new sessions wait. It also ends those that an earlier action could not end. The caller has

@@ -90,6 +90,15 @@ func (r *Reader) Close() error { return r.file.Close() }
 // advance reads the next event.
 func (r *Reader) advance() { r.pending, r.err = r.events.next() }
 
+// seek goes on at the end of a transaction.
+func (r *Reader) seek(offset int64) {
+	if _, r.err = r.file.Seek(offset, io.SeekStart); r.err == nil {
+		r.events.input.Reset(r.file)
+		r.events.offset = offset
+		r.advance()
+	}
+}
+
 // Next returns the next transaction, or io.EOF. It ignores an incomplete transaction, which a server that
 // still writes, or was killed, leaves at the end of the file.
 func (r *Reader) Next() (Transaction, error) {

@@ -42,8 +42,10 @@ const (
 	AccessDenied           = 1045 // ER_ACCESS_DENIED_ERROR
 	HostDenied             = 1130 // ER_HOST_NOT_PRIVILEGED
 	TableDenied            = 1142 // ER_TABLEACCESS_DENIED_ERROR
+	NoSuchTable            = 1146 // ER_NO_SUCH_TABLE
 	InitConnectFailed      = 1184 // ER_NEW_ABORTING_CONNECTION
 	TooManyUserConnections = 1203 // ER_TOO_MANY_USER_CONNECTIONS
+	Deadlock               = 1213 // ER_LOCK_DEADLOCK; also a conflict with a write on another node
 	UserLimitReached       = 1226 // ER_USER_LIMIT_REACHED
 	PrivilegeMissing       = 1227 // ER_SPECIFIC_ACCESS_DENIED_ERROR
 	PluginNotSupported     = 1251 // ER_NOT_SUPPORTED_AUTH_MODE; also if this client lacks the plugin of the account

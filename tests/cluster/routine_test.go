@@ -66,6 +66,7 @@ func routineCases() []routineCase {
 		pauseCases(),
 		stallRecordCases(),
 		movingInCases(),
+		replicaCases(),
 		upgradeCases(),
 	)
 	if debian := os.Getenv("SUITE"); debian == "" || debian == image.DefaultSuite {

@@ -8,7 +8,9 @@ import (
 )
 
 // to returns the target with this last transaction.
-func to(number uint64) Target { return Target{To: Cursor{GTID: GTID{Domain: 1, Server: 1, Seqno: number}}} }
+func to(number uint64) Target {
+	return Target{To: Cursor{GTID: GTID{Domain: 1, Server: 1, Seqno: number}}}
+}
 
 func TestRoute(t *testing.T) {
 	t.Parallel()

@@ -25,6 +25,7 @@ import (
 	"holdfast/internal/cluster/state"
 	"holdfast/internal/cluster/state/statetest"
 	"holdfast/internal/commitmark"
+	"holdfast/internal/gtid"
 	"holdfast/internal/link"
 )
 
@@ -86,6 +87,10 @@ func (m *machine) Connect(to string, port, _ int) (string, error) {
 		}
 	}
 	return "", errors.New("connection refused")
+}
+
+func (*machine) FindTransaction(state.LogFiles, int64) (gtid.Position, error) {
+	return gtid.Position{}, nil
 }
 
 func (*machine) TestLink(string) (link.Quality, int, error) { return link.Good, 1500, nil }

@@ -79,11 +79,14 @@ func (o *Observation) replica() *Replica {
 	return &Replica{Variables: byKind["variable"], Engines: byKind["engine"], Converting: byKind["converting"], Databases: byKind["database"], System: byKind["system"]}
 }
 
+// NoReport is why the report of a node can lack the answer to a question.
+const NoReport = "it needs Corosync, " + Service + " and this version of holdfast-cluster, and this command needs root"
+
 // Replicas returns the replicas of those nodes that report one, and a sentence for each other node.
 func (o *Observation) Replicas(nodes []string) (replicas map[string]Replica, missing []string) {
 	replicas, reports := map[string]Replica{}, o.Reports(Replicas)
 	for _, node := range nodes {
-		r := cmp.Or(reports[node].Replica, &Replica{Error: "it needs Corosync, " + Service + " and this version of holdfast-cluster, and this command needs root"})
+		r := cmp.Or(reports[node].Replica, &Replica{Error: NoReport})
 		if r.Error == "" {
 			replicas[node] = *r
 		} else {

@@ -67,6 +67,7 @@ type Report struct {
 	LacksMetrics bool              `json:"no_metrics,omitempty"`
 
 	Replica   *Replica     `json:"replica,omitempty"`
+	GTIDs     *GTIDs       `json:"gtids,omitempty"`
 	ClientTLS *ClientTLS   `json:"client_tls,omitempty"`
 	Fencing   *FenceReport `json:"fencing,omitempty"`
 	BackupRun *BackupRun   `json:"backup_run,omitempty"`
@@ -110,6 +111,9 @@ func (o *Observation) Report(q Question) Report {
 	r.IsRekeying = o.hasRekeyFile()
 	if q == Replicas {
 		r.Replica = o.replica()
+	}
+	if seqno, isAsked := q.gtidSeqno(); isAsked {
+		r.GTIDs = o.gtids(seqno)
 	}
 	if q == Certificates {
 		r.ClientTLS = o.clientTLS()

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"holdfast/internal/gtid"
 	"holdfast/internal/link"
 )
 
@@ -31,6 +32,8 @@ type Source interface {
 	Connect(address string, port, size int) (string, error)
 	// TestLink tests the link to an address with small packets, and with the largest that TCP uses.
 	TestLink(address string) (q link.Quality, size int, err error)
+	// FindTransaction returns the last transaction with a seqno in the binary logs, up to the given one; zero if there is none.
+	FindTransaction(logs LogFiles, seqno int64) (gtid.Position, error)
 	// Ask returns the answers of the other nodes whose holdfast-cluster.service runs, each a [Report] as JSON.
 	Ask(question string) [][]byte
 	// IsCorosyncSilent reports whether Corosync fails to deliver a message of this node.

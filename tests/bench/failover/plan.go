@@ -51,4 +51,3 @@ func appliesTo(fault string, v lab.Variant) bool {
 	}
 	return v != keepalived || fault != "planned-move"
 }
-

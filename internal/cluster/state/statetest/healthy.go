@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
+	"math"
 	"net/netip"
 	"slices"
 	"strings"
@@ -121,6 +122,7 @@ func newHealthy(t testing.TB) *Machine {
 		"information_schema.TABLES": "shop.orders\tInnoDB\nshop.orders\tPRI\n", state.EventsQuery: "\tOFF\n",
 		"dpkg-query":       "galera-4\t26.4.23-0+deb12u1\nholdfast-agents\t0.2\nmariadb-server\t1:10.11.14-0+deb12u2\npacemaker:amd64\t2.1.5-1\n",
 		state.ReplicaQuery: "variable\twsrep_mode\t" + plan.Mode + "\nvariable\twsrep_on\tON\ndatabase\tshop\t42\nsystem\taccounts\t7\n",
+		state.GTIDsQuery:   "/logs/holdfast-db1\t/logs/holdfast-db1.index\t/data\t0\t1\t0\n",
 		state.MembersQuery: "db1\ndb2\ndb3\n",
 		state.ServerQuery: "Uptime\t3600\nwsrep_last_committed\t42\nwsrep_local_recv_queue\t3\nwsrep_local_state_comment\tSynced\nwsrep_cluster_status\tPrimary\n" +
 			"wsrep_ready\tON\nwsrep_received_bytes\t1048576\nwsrep_replicated_bytes\t1048576\nport\t3306\nread_only\tOFF\nversion\t10.11.14-MariaDB\n" +
@@ -137,6 +139,7 @@ func (m *Machine) CopyToPeers() {
 	for _, name := range []string{"db2", "db3"} {
 		report := m.Observe().Report(state.Configuration)
 		report.Node, report.Replica = name, m.Observe().Report(state.Replicas).Replica
+		report.GTIDs = m.Observe().Report(state.GTIDAt(math.MaxInt64)).GTIDs
 		report.ClientTLS, report.Fencing = m.Observe().Report(state.Certificates).ClientTLS, m.Observe().Report(state.Fencing).Fencing
 		m.Peers[name] = &report
 	}

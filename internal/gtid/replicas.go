@@ -1,0 +1,73 @@
+package gtid
+
+import "time"
+
+// Table has the references. It exists only in a cluster with replicas.
+const Table = "mysql.holdfast_gtids"
+
+// markStep is the distance between two marks. Between them, a node counts by itself.
+const markStep = 1_000_000
+
+// NextMark returns a number for a transaction that all nodes are to log with the same GTID. It follows from the clock, so
+// that it also exceeds the numbers that this node has never seen. last is the highest one that it has seen.
+func NextMark(last uint64, now time.Time) uint64 {
+	return max(last/markStep+1, uint64(max(now.Unix(), 0))) * markStep
+}
+
+// IsMark reports whether a number is a result of [NextMark].
+func IsMark(number uint64) bool { return number > 0 && number%markStep == 0 }
+
+// Reference is the last transaction of an epoch that the node with the floating IP has noted, with its number there.
+type Reference struct {
+	Epoch   uint64 // the mark with which it begins; 0 for the first one
+	Cluster string // Galera's UUID
+	Position
+}
+
+// Logs describes the binary logs of a node, in the domain of the cluster.
+type Logs struct {
+	Cluster string
+	Start   uint64 // the number after which the oldest file claims to begin; 0 if it names none
+	First   uint64 // the number of the first transaction; 0 if there is none
+	// Find returns the last transaction up to a seqno; zero if there is none.
+	Find func(seqno int64) Position
+}
+
+// Repair is what a node must do, so that no replica skips or repeats a transaction in its logs.
+type Repair struct {
+	NeedsEpoch bool   // the node still counts differently, so it must begin an epoch
+	KeepFrom   uint64 // the files that begin before this number must go; 0: none
+	Reason     string // "": the logs are safe
+}
+
+// Judge compares the logs of a node with the references, the newest one first.
+func Judge(l Logs, references []Reference) Repair {
+	end := uint64(0) // of the epoch; 0 for the present one
+	for _, r := range references {
+		if end > 0 && l.Start >= end {
+			break
+		}
+		if reason := l.differenceFrom(r); reason != "" {
+			return Repair{NeedsEpoch: end == 0, KeepFrom: end, Reason: reason}
+		}
+		end = r.Epoch
+	}
+	// The server sends a replica the next transaction that it has, unless the oldest file begins after the replica's position.
+	if l.First > 0 && (l.Start >= l.First || l.Start == 0 && l.First > 1) {
+		return Repair{KeepFrom: max(l.First, l.Start+1), Reason: "the oldest binary log does not state where it begins"}
+	}
+	return Repair{}
+}
+
+func (l Logs) differenceFrom(r Reference) string {
+	if r.Cluster != l.Cluster {
+		return "the data were restored from a backup"
+	}
+	if r.Seqno == 0 {
+		return ""
+	}
+	if own := l.Find(r.Seqno); own.Seqno > 0 && own != r.Position {
+		return "this node has other GTIDs than the node that had the floating IP"
+	}
+	return ""
+}
