@@ -25,7 +25,7 @@ const (
 	cibTimeout = time.Second
 	// answerTimeout is the time in which a machine with the address answers.
 	answerTimeout = 300 * time.Millisecond
-	// replicasTimeout limits two small commits.
+	// replicasTimeout limits up to three small commits.
 	replicasTimeout = 250 * time.Millisecond
 	// silenceLimit is how long a lost holder that does not follow the rules must not answer before it counts as gone.
 	silenceLimit = 5 * time.Second

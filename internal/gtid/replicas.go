@@ -5,17 +5,14 @@ import "time"
 // Table has the references. It exists only in a cluster with replicas.
 const Table = "mysql.holdfast_gtids"
 
-// markStep is the distance between two marks. Between them, a node counts by itself.
-const markStep = 1_000_000
+// MarkStep is the distance between two marks. Between them, a node counts by itself.
+const MarkStep = 1_000_000
 
 // NextMark returns a number for a transaction that all nodes are to log with the same GTID. It follows from the clock, so
 // that it also exceeds the numbers that this node has never seen. last is the highest one that it has seen.
 func NextMark(last uint64, now time.Time) uint64 {
-	return max(last/markStep+1, uint64(max(now.Unix(), 0))) * markStep
+	return max(last/MarkStep+1, uint64(max(now.Unix(), 0))) * MarkStep
 }
-
-// IsMark reports whether a number is a result of [NextMark].
-func IsMark(number uint64) bool { return number > 0 && number%markStep == 0 }
 
 // Reference is the last transaction of an epoch that the node with the floating IP has noted, with its number there.
 type Reference struct {

@@ -128,6 +128,14 @@ func (r replicaLab) waitFinding(t *testing.T, pattern string) (groups []string) 
 	return groups
 }
 
+// moveTo moves the floating IP to a node, unless it is there.
+func (r replicaLab) moveTo(t *testing.T, node string) {
+	t.Helper()
+	if holder, _ := r.holder(t); holder != node {
+		r.moveFloatingIPTo(t, node)
+	}
+}
+
 func (r replicaLab) restartAll(t *testing.T) {
 	t.Helper()
 	r.run(t, "db1", "pcs", "resource", "disable", "galera-clone", "--wait=200")
@@ -182,7 +190,8 @@ func (r replicaLab) testLocalStatements(t *testing.T) {
 	for _, target := range append(others, others[0]) {
 		holder, _ := r.holder(t)
 		r.run(t, holder, "sh", "-ec", "mariadb -e '"+loggedLocally+"'; crm_resource --move --resource vip --node "+target)
-		r.moveFloatingIPTo(t, target)
+		r.waitFloatingIPOn(t, target)
+		r.run(t, target, "crm_resource", "--clear", "--resource", "vip")
 		r.waitReplica(t)
 	}
 	r.compare(t)
@@ -245,10 +254,10 @@ func (r replicaLab) testRestartOfAll(t *testing.T) {
 	r.restartAll(t)
 	var positions []string
 	for range lab.NodeNames() {
-		positions = append(positions, r.runSQL(t, "db1", strings.Repeat(insertLog, 5)+"SELECT @@gtid_binlog_pos"))
+		positions = append(positions, r.runSQL(t, "db1", strings.Repeat(insertLog, 5)+"SELECT @@last_gtid"))
 	}
 	for i, node := range lab.NodeNames() {
-		r.moveFloatingIPTo(t, node)
+		r.moveTo(t, node)
 		r.run(t, r.replica, "mariadb", "-e", fmt.Sprintf("START REPLICA UNTIL master_gtid_pos='%s'", positions[i]))
 		if got := r.run(t, r.replica, "mariadb", "-Ne", fmt.Sprintf("SELECT MASTER_GTID_WAIT('%s', 100); STOP REPLICA", positions[i])); got != "0\n" {
 			t.Fatalf("the replica does not reach %s on %s:\n%s", positions[i], node, r.replicaStatus(t.Context()))

@@ -7,9 +7,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
 	"strconv"
-	"time"
 
 	"holdfast/internal/gtid"
 	"holdfast/internal/mariadb"
@@ -95,7 +93,8 @@ func (s *session) hasReplicas(ctx context.Context) (bool, error) {
 // createTable begins the first epoch.
 func (s *session) createTable(ctx context.Context) error {
 	return s.Exec(ctx, "CREATE TABLE IF NOT EXISTS "+gtid.Table+` (epoch BIGINT UNSIGNED PRIMARY KEY, cluster CHAR(36) CHARACTER SET ascii NOT NULL,
-		seqno BIGINT NOT NULL DEFAULT 0, number BIGINT UNSIGNED NOT NULL DEFAULT 0) ENGINE=InnoDB COMMENT='Holdfast: see replicas.md'`, s.insertEpoch(0))
+		seqno BIGINT NOT NULL DEFAULT 0, number BIGINT UNSIGNED NOT NULL DEFAULT 0, local_mark BIGINT UNSIGNED NOT NULL DEFAULT 0)
+		ENGINE=InnoDB COMMENT='Holdfast: see replicas.md'`, s.insertEpoch(0))
 }
 
 func (s *session) insertEpoch(epoch uint64) string {
@@ -113,60 +112,10 @@ func (s *session) readNumber(ctx context.Context, variable string, domain uint32
 	return last.Seqno, cmp.Or(err, parseErr)
 }
 
-// beginEpoch makes all nodes go on with the same number in the domain of the cluster, and returns it.
-func (s *session) beginEpoch(ctx context.Context) (uint64, error) {
-	last, err := s.lastNumber(ctx, s.domain)
-	if err != nil {
-		return 0, err
-	}
-	mark := gtid.NextMark(last, time.Now())
-	return mark, s.Exec(ctx, fmt.Sprint("SET SESSION wsrep_gtid_seq_no=", mark), s.insertEpoch(mark))
-}
-
-// writeMarks writes the marks that the logs lack. With isNewHolder, it also covers what the last holder has logged only
-// for itself.
-func (s *session) writeMarks(ctx context.Context, isNewHolder bool) error {
-	// A server that bootstraps forgets the numbers of failed statements, and the others do not.
-	if s.values["Binlog_commits"] == "0" {
-		if _, err := s.beginEpoch(ctx); err != nil {
-			return err
-		}
-	}
-	last, err := s.lastNumber(ctx, s.localDomain)
-	if err != nil || s.localDomain == s.domain || gtid.IsMark(last) && !isNewHolder {
-		return err
-	}
-	// The transaction changes nothing, because the replay of a backup leaves this domain out.
-	mark, scratch := gtid.NextMark(last, time.Now()), uint64(math.MaxUint64)
-	err = s.Exec(ctx, fmt.Sprint("SET SESSION gtid_seq_no=", mark), "BEGIN", s.insertEpoch(scratch), fmt.Sprintf("DELETE FROM %s WHERE epoch = %d", gtid.Table, scratch))
-	if err != nil {
-		return err
-	}
-	// From here on, the mark of another node conflicts with this one. So the numbers never fall.
-	if last, err = s.lastNumber(ctx, s.localDomain); err != nil || last >= mark {
-		return cmp.Or(err, s.Exec(ctx, "ROLLBACK", "SET SESSION gtid_seq_no=0"))
-	}
-	return s.Exec(ctx, "COMMIT")
-}
-
 // ignoreHarmless returns nil if the server has nothing to do, or if another node has done the same at the same time.
 func ignoreHarmless(err error) error {
 	if errors.Is(err, errUnsuitable) || mariadb.Number(err) == mariadb.Deadlock {
 		return nil
 	}
 	return err
-}
-
-// Admit prepares the logs for the replicas of the last holder. Call it when the server has caught up, before it gets the
-// floating IP.
-func Admit(ctx context.Context, socket string) error {
-	s, err := open(ctx, socket)
-	if err != nil {
-		return ignoreHarmless(err)
-	}
-	defer s.Close()
-	if references, err := s.references(ctx); len(references) == 0 {
-		return err
-	}
-	return ignoreHarmless(s.writeMarks(ctx, true))
 }

@@ -1,0 +1,72 @@
+package replicas
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"strconv"
+	"time"
+
+	"holdfast/internal/gtid"
+)
+
+// Admit prepares the logs for the replicas of the last holder. Call it when the server has caught up, before it gets the
+// floating IP.
+func Admit(ctx context.Context, socket string) error {
+	s, err := open(ctx, socket)
+	if err != nil {
+		return ignoreHarmless(err)
+	}
+	defer s.Close()
+	if references, err := s.references(ctx); len(references) == 0 {
+		return err
+	}
+	return ignoreHarmless(s.writeMarks(ctx, true))
+}
+
+// writeMarks writes the marks that the logs lack. With isNewHolder, they also cover what the last holder has logged only
+// for itself.
+func (s *session) writeMarks(ctx context.Context, isNewHolder bool) error {
+	// A server that bootstraps forgets the numbers of failed statements, and the others do not.
+	if s.values["Binlog_commits"] == "0" {
+		if _, err := s.beginEpoch(ctx); err != nil {
+			return err
+		}
+	}
+	if s.localDomain == s.domain { // holdfast-cluster check reports it
+		return nil
+	}
+	last, err := s.lastNumber(ctx, s.localDomain)
+	if err != nil {
+		return err
+	}
+	mark, err := s.localMark(ctx)
+	if err == nil && (isNewHolder || last > mark) {
+		err = s.Exec(ctx, fmt.Sprintf("UPDATE %s SET local_mark = GREATEST(local_mark + %d, %d) WHERE epoch = 0", gtid.Table, gtid.MarkStep, gtid.NextMark(last, time.Now())))
+		if err == nil {
+			mark, err = s.localMark(ctx)
+		}
+	}
+	if err != nil || last >= mark {
+		return err
+	}
+	// The server ignores gtid_seq_no in a replicated write, and wsrep_mode refuses most other ones.
+	return s.Exec(ctx, fmt.Sprint("SET SESSION wsrep_on=OFF, gtid_seq_no=", mark), "DROP TRIGGER IF EXISTS mysql.holdfast_mark", "SET SESSION wsrep_on=ON")
+}
+
+// localMark returns the number that all nodes are to log in their local domain.
+func (s *session) localMark(ctx context.Context) (uint64, error) {
+	values, err := s.Values(ctx, "SELECT 'mark', MAX(local_mark) FROM "+gtid.Table)
+	mark, parseErr := strconv.ParseUint(values["mark"], 10, 64)
+	return mark, cmp.Or(err, parseErr)
+}
+
+// beginEpoch makes all nodes go on with the same number in the domain of the cluster, and returns it.
+func (s *session) beginEpoch(ctx context.Context) (uint64, error) {
+	last, err := s.lastNumber(ctx, s.domain)
+	if err != nil {
+		return 0, err
+	}
+	mark := gtid.NextMark(last, time.Now())
+	return mark, s.Exec(ctx, fmt.Sprint("SET SESSION wsrep_gtid_seq_no=", mark), s.insertEpoch(mark))
+}
