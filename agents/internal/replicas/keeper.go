@@ -123,7 +123,7 @@ func (k *Keeper) deleteLogs(ctx context.Context, s *session, keepFrom uint64) er
 		}
 		kept = k.index.Files[len(k.index.Files)-1]
 	}
-	return s.Exec(ctx, "PURGE BINARY LOGS TO "+sqltext.QuoteText(filepath.Base(kept)))
+	return cmp.Or(s.Exec(ctx, "PURGE BINARY LOGS TO "+sqltext.QuoteText(filepath.Base(kept))), k.loadIndex(s))
 }
 
 // writeReference notes the last transaction of the logs in the row of its epoch, unless it is the last such note.

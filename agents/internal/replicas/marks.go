@@ -50,8 +50,21 @@ func (s *session) writeMarks(ctx context.Context, isNewHolder bool) error {
 	if err != nil || last >= mark {
 		return err
 	}
-	// The server ignores gtid_seq_no in a replicated write, and wsrep_mode refuses most other ones.
-	return s.Exec(ctx, fmt.Sprint("SET SESSION wsrep_on=OFF, gtid_seq_no=", mark), "DROP TRIGGER IF EXISTS mysql.holdfast_mark", "SET SESSION wsrep_on=ON")
+	return s.logLocally(ctx, mark)
+}
+
+// logLocally logs a statement without an effect. The server ignores gtid_seq_no in a replicated write, and wsrep_mode refuses
+// most other ones.
+//
+// It needs a session of its own. If a session of MariaDB 11.8 first logs with wsrep_on=OFF, its later write-sets have checksums
+// (binlog_setup_cache_mngr in log.cc). The other nodes cannot apply these, and leave the cluster.
+func (s *session) logLocally(ctx context.Context, number uint64) error {
+	conn, err := s.login.Connect(ctx)
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	return conn.Exec(ctx, fmt.Sprint("SET SESSION wsrep_on=OFF, gtid_seq_no=", number), "DROP TRIGGER IF EXISTS mysql.holdfast_mark")
 }
 
 // localMark returns the number that all nodes are to log in their local domain.

@@ -16,6 +16,7 @@ import (
 // session is a connection to a server in the primary component, with what it has read of that server.
 type session struct {
 	*mariadb.Conn
+	login               mariadb.Login
 	values              map[string]string
 	domain, localDomain uint32
 }
@@ -39,7 +40,7 @@ func open(ctx context.Context, socket string) (*session, error) {
 	if err != nil {
 		return nil, fmt.Errorf("log in as %s on %s: %w", login.User, login.Socket, err)
 	}
-	s := &session{Conn: conn}
+	s := &session{Conn: conn, login: login}
 	if err := s.observe(ctx); err != nil {
 		conn.Close()
 		return nil, err
