@@ -34,13 +34,13 @@ func testMonthlyReport(t *testing.T, f *fixture) {
 		f.run(t, node, "sh", "-c", "dpkg --purge --force-depends holdfast-crmbridge; "+vacuumJournal)
 	}
 	install(buildOldPackages(t, "holdfast-crmbridge")[0], nodes...)
-	first := f.failOver(t)
+	first := f.recordFailover(t)
 
 	t.Log("db3 still has the released crmbridge")
 	install(f.findPackage(t, "holdfast-crmbridge"), "db1", "db2")
 	f.waitMonth(t, 1, []string{"db3"}, "db1", "db2")
 	install(f.findPackage(t, "holdfast-crmbridge"), "db3")
-	f.failOver(t)
+	f.recordFailover(t)
 	want := f.waitMonth(t, 2, nil, nodes...)
 	t.Log(f.printMonth(t, "db1"))
 
@@ -102,8 +102,8 @@ func (f *fixture) keepOff(t *testing.T, witness, node string) {
 	f.powerOff(t, node)
 }
 
-// failOver kills the server with the floating IP, and returns the record when the cluster is healthy again.
-func (f *fixture) failOver(t *testing.T) record {
+// recordFailover kills the server with the floating IP, and returns the record when the cluster is healthy again.
+func (f *fixture) recordFailover(t *testing.T) record {
 	t.Helper()
 	holder, others := f.holder(t)
 	begin := time.Now()
