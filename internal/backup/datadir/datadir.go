@@ -82,7 +82,8 @@ func (r Replacement) Apply() error {
 	if err := moveContent(r.New, r.Directory); err != nil {
 		return err
 	}
-	return errors.Join(os.Remove(r.New), atomicfile.SyncDirectory(filepath.Dir(r.Old)))
+	// What moveContent leaves out is in a backup, too: mariadb-backup takes each directory for a database.
+	return errors.Join(os.RemoveAll(r.New), atomicfile.SyncDirectory(filepath.Dir(r.Old)))
 }
 
 // partialPath returns the path of Old while it is incomplete.

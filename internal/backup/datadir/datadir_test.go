@@ -74,6 +74,26 @@ func TestReplacement(t *testing.T) {
 	}
 }
 
+// TestBackupOfVolume: mariadb-backup has copied the directories of the volume as empty databases.
+func TestBackupOfVolume(t *testing.T) {
+	t.Parallel()
+	dir := filepath.Join(t.TempDir(), "mysql")
+	r := Replacement{Directory: dir, New: filepath.Join(dir, disk.RestoreDirectory, "restored-1"), Old: filepath.Join(dir, disk.RestoreDirectory, "before-1")}
+	disktest.Fill(t, filepath.Join(dir, "lost+found"), "#17")
+	disktest.Fill(t, filepath.Join(r.New, "shop"), "restored")
+	disktest.Fill(t, filepath.Join(r.New, "lost+found"), "db.opt")
+	disktest.Fill(t, filepath.Join(r.New, disk.RestoreDirectory), "db.opt")
+	must := func(err error, directory, want string) {
+		t.Helper()
+		if got := disktest.Content(t, directory); err != nil || got != want {
+			t.Errorf("%v; %s has %q, want %q", err, directory, got, want)
+		}
+	}
+	must(r.Apply(), filepath.Join(dir, "shop"), "restored")
+	must(nil, r.New, "missing")
+	must(r.Revert(), filepath.Join(dir, "lost+found"), "#17")
+}
+
 // TestFailedMoveIsNotComplete: a directory that cannot be moved must not count as old or restored
 // content.
 func TestFailedMoveIsNotComplete(t *testing.T) {
