@@ -32,8 +32,7 @@ const (
 
 // testClients injects all single faults and planned moves while the example clients and a naive
 // client write. It writes a table with the errors and the longest wait of each client. The
-// environment variable FAULTS selects other faults. With PUBLISH, the table is also written into
-// evidencePage.
+// environment variable FAULTS selects other faults.
 func testClients(t *testing.T) {
 	faults := strings.Fields(os.Getenv("FAULTS"))
 	if len(faults) == 0 {
@@ -84,7 +83,6 @@ func testClients(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Log(table)
-	publish(t, evidencePage, "clients", "clients-test", "\n"+table+"\n")
 }
 
 // describeClientsTest returns the text above the table: the relevant settings of the lab, and when and

@@ -48,20 +48,11 @@ func (f *fixture) measuredWith(t *testing.T) string {
 	return text
 }
 
-// saveResult logs the result of a test, and writes it to a file in build. If the environment variable
-// PUBLISH is set, it also writes its summary to the evidence of crmbridge.
+// saveResult logs the result of a test, and writes it to a file in build.
 func saveResult(t *testing.T, file, text string) {
 	t.Helper()
 	t.Logf("\n%s", text)
-	results := map[string]string{"../../build": text}
-	if os.Getenv("PUBLISH") != "" {
-		results["../../tests/evidence/crmbridge"] = summarizeResult(text)
-	}
-	for directory, content := range results {
-		if err := os.WriteFile(filepath.Join(directory, file), []byte(content), 0o644); err != nil {
-			t.Fatal(err)
-		}
-	}
+	must(t, os.WriteFile(filepath.Join("../../build", file), []byte(text), 0o644))
 }
 
 // compareFaults injects each fault of chaos once, and writes the comparison with the records to

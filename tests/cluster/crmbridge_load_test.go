@@ -42,8 +42,7 @@ error of the recorded interruption      %5.2f s    %4.0f s
 
 // testCrmbridgeUnderLoad changes a CIB with 1,000 resources 20,000 times. Meanwhile, it suspends
 // the crmbridge daemon on one node until Pacemaker disconnects it, and kills a server. The daemons
-// must use little memory, report the gap, and record the failover. With PUBLISH, the result is also
-// published.
+// must use little memory, report the gap, and record the failover.
 func testCrmbridgeUnderLoad(t *testing.T) {
 	f := startLab(t)
 	f.installCrmbridge(t)

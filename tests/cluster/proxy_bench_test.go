@@ -76,7 +76,7 @@ func testProxyBench(t *testing.T) {
 		fmt.Sprintf("| %d idle sessions: memory of the proxy | %.0f MB | 50 MB |\n", idleSessions, megabytes) +
 		fmt.Sprintf("| %d idle sessions: from a kill until each has read a row | %.2f s | 2 s |\n", idleSessions, usable.Seconds())
 	fmt.Print("\n" + table + "\n")
-	publish(t, evidencePage, "proxy", "bench-proxy", "\n"+table+"\n")
+	publish(t, "proxy", "bench-proxy", "\n"+table+"\n")
 }
 
 // startTCPProxy runs HAProxy in TCP mode in front of the floating IP, until the test ends.

@@ -19,8 +19,7 @@ import (
 // testRandomFaults injects one random fault after another, each into a healthy cluster, and
 // compares the interruptions that crmbridge recorded with those that chaos watch measured. The
 // environment variable DURATION is the time to inject faults, an hour by default. SEED repeats the
-// faults of an earlier run. With PUBLISH, the result is also published. chaos watch measures each
-// interruption about 15 ms too long, which can fail a short run.
+// faults of an earlier run. chaos watch measures each interruption about 15 ms too long, which can fail a short run.
 func testRandomFaults(t *testing.T) {
 	duration, seed := testDuration(t, time.Hour), testSeed(t)
 	t.Logf("to repeat these faults: SEED=%d", seed)

@@ -255,10 +255,7 @@ func (f *fixture) measureReactionToKill(t *testing.T, log <-chan logLine) {
 		t.Fatalf("the agent check reported only %d of %d kills, and the health check the others", agentReports, len(reactions))
 	}
 	slices.Sort(reactions)
-	figure := fmt.Sprintf("HAProxy stopped using a killed server after %d ms (median of %d kills, at most %d ms).\n",
-		reactions[len(reactions)/2].Milliseconds(), len(reactions), reactions[len(reactions)-1].Milliseconds())
-	t.Logf("%sAll: %v", figure, reactions)
-	publish(t, evidencePage, "haproxy", "routine-test CASES=haproxy", figure+f.measuredWith(t)+"\n")
+	t.Logf("HAProxy stopped using a killed server after %v (median); all: %v", reactions[len(reactions)/2], reactions)
 }
 
 // checkDrain drains db1 as the guide for load balancers describes. A client that opens a new connection for each read

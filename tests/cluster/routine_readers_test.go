@@ -248,10 +248,8 @@ func (f *fixture) compareReads(t *testing.T, addresses []string) {
 	for _, node := range lab.NodeNames() {
 		f.run(t, node, "sh", "-ec", releaseServer)
 	}
-	figure := fmt.Sprintf("Twelve clients read %d rows per second through the address of one node, and %d through those of all three: %.1f times as many.\n",
+	t.Logf("twelve clients read %d rows per second through the address of one node, and %d through those of all three: %.1f times as many",
 		one, all, float64(all)/float64(one))
-	t.Log(figure)
-	publish(t, evidencePage, "reads", "routine-test CASES=readers", figure+f.measuredWith(t)+"\n")
 }
 
 // waitingQuery takes longer than the test.

@@ -60,6 +60,7 @@ func table() []row {
 		alone("proxy-clients", long, testProxyClients),
 		alone("proxy-faults", long, testProxyFaults),
 		alone("bench-proxy", suite.ByName, testProxyBench),
+		alone("size", suite.ByName, testSize),
 		alone("clock", suite.ByName, goTest("-tags", "lab,clock", "-run", "^TestCrmbridgeClockSteps$", "./tests/cluster")),
 	)
 }

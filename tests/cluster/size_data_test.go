@@ -1,0 +1,136 @@
+//go:build lab
+
+package cluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+
+	"holdfast/tests/lab"
+)
+
+const (
+	sizeDatabase = "large"
+	// As in most databases, a few tables have most rows. They have the columns of sysbench.
+	largeTables = 20
+	// The sizes on the disk, in bytes: of a table with a few rows, and of a row with its index.
+	smallTableSize, largeRowSize = 64 << 10, 240
+)
+
+// largeRows returns the number of rows in each large table.
+func (r sizeRun) largeRows() int {
+	return r.megabytes * (1e6 - smallTableSize) / largeTables / largeRowSize
+}
+
+// load creates the database, unless it exists. One node writes it outside of replication and of its binary logs.
+// The others then lose their data, and wait for that donor at the same time.
+func (r sizeRun) load(t *testing.T) {
+	t.Helper()
+	const loaded = "/root/size-loaded"
+	if out, err := r.Exec(t.Context(), "db1", "cat", loaded); err == nil {
+		if out != fmt.Sprintln(r.megabytes) {
+			t.Fatalf("this lab has a database of MEGABYTES=%s; set that, or use another LAB", strings.TrimSpace(out))
+		}
+		return
+	}
+	holder, others := r.holder(t)
+	r.runSQL(t, holder, "GRANT ALL ON "+sizeDatabase+".* TO chaos@'%'; CREATE OR REPLACE DATABASE "+sizeDatabase)
+	for _, node := range others {
+		r.putInStandby(t, node)
+		r.forceSST(t, node)
+	}
+	var sessions sync.WaitGroup
+	errs := make([]error, 2)
+	for i := range errs {
+		sessions.Go(func() {
+			_, errs[i] = r.ExecInput(t.Context(), holder, strings.NewReader(r.createTables(i, len(errs))), "mariadb", sizeDatabase)
+		})
+	}
+	sessions.Wait()
+	must(t, errors.Join(errs...))
+	t.Log("the tables are created")
+	r.run(t, holder, "pcs", "node", "unstandby", "--all")
+	r.waitCalm(t, vip)
+	r.checkData(t, r.readChecksums(t, holder)[0], others...)
+	r.run(t, "db1", "sh", "-c", fmt.Sprintf("echo %d >%s", r.megabytes, loaded))
+}
+
+// createTables returns the statements for one of several sessions, which is counted from 0. The rows compress to about a half.
+func (r sizeRun) createTables(session, sessions int) string {
+	var sql strings.Builder
+	sql.WriteString("SET wsrep_on = 0, sql_log_bin = 0, unique_checks = 0, foreign_key_checks = 0;\n") // with these, InnoDB sorts and writes whole pages
+	for i := 1 + session; i <= r.megabytes; i += sessions {
+		if i > largeTables {
+			fmt.Fprintf(&sql, "CREATE TABLE small%d (id INT PRIMARY KEY, k INT, c CHAR(64)) SELECT seq id, 0 k, SHA2(RAND(), 256) c FROM seq_1_to_50;\n", i)
+			continue
+		}
+		fmt.Fprintf(&sql, `CREATE TABLE sbtest%d (id INT PRIMARY KEY, k INT NOT NULL, c CHAR(120) NOT NULL, pad CHAR(60) NOT NULL, KEY (k));
+			INSERT INTO sbtest%[1]d SELECT seq, RAND() * %[2]d, LEFT(SHA2(RAND(), 512), 120), LEFT(SHA2(RAND(), 256), 60) FROM seq_1_to_%[2]d;`, i, r.largeRows())
+	}
+	return sql.String()
+}
+
+// readChecksums returns a checksum of all tables for each of the nodes.
+func (r sizeRun) readChecksums(t *testing.T, nodes ...string) []string {
+	t.Helper()
+	script := `set -o pipefail
+		mariadb -NBe "SELECT CONCAT('CHECKSUM TABLE ', TABLE_NAME, ';') FROM information_schema.TABLES WHERE TABLE_SCHEMA = '$0' ORDER BY 1" |
+		mariadb -NB --init-command='SET wsrep_sync_wait = 1' "$0" >/run/checksums
+		echo "$(grep -cv NULL /run/checksums) tables, $(md5sum </run/checksums)"`
+	ctx, cancel := context.WithTimeout(t.Context(), sizeTimeout)
+	defer cancel()
+	sums, errs := make([]string, len(nodes)), make([]error, len(nodes))
+	var reading sync.WaitGroup
+	for i, node := range nodes {
+		reading.Go(func() { sums[i], errs[i] = r.Exec(ctx, node, "bash", "-ec", script, sizeDatabase) })
+	}
+	reading.Wait()
+	must(t, errors.Join(errs...))
+	for i, sum := range sums {
+		if !strings.HasPrefix(sum, fmt.Sprintf("%d tables", r.megabytes)) {
+			t.Fatalf("%s has %s; want %d", nodes[i], sum, r.megabytes)
+		}
+	}
+	return sums
+}
+
+// checkData fails the test unless the nodes have the checksum of readChecksums.
+func (r sizeRun) checkData(t *testing.T, want string, nodes ...string) {
+	t.Helper()
+	for i, got := range r.readChecksums(t, nodes...) {
+		if got != want {
+			t.Errorf("%s has %s; want %s", nodes[i], got, want)
+		}
+	}
+}
+
+// checkEqualData fails the test unless all nodes have the same tables and rows.
+func (r sizeRun) checkEqualData(t *testing.T) {
+	t.Helper()
+	if sums := r.readChecksums(t, lab.NodeNames()...); len(slices.Compact(slices.Clone(sums))) != 1 {
+		t.Errorf("the nodes have different data: %q", sums)
+	}
+}
+
+// changePages changes a row in each small table, and rows all over the large ones. A server that
+// crashes afterwards has to recover these pages.
+func (r sizeRun) changePages(t *testing.T, holder string) {
+	t.Helper()
+	var sql strings.Builder
+	sql.WriteString("SET autocommit = 0;\n")
+	for i := 1; i <= r.megabytes; i++ {
+		if i <= largeTables {
+			fmt.Fprintf(&sql, "UPDATE sbtest%d JOIN seq_1_to_%d_step_1000 ON id = seq SET pad = MD5(RAND()); COMMIT;\n", i, r.largeRows())
+		} else if fmt.Fprintf(&sql, "UPDATE small%d SET k = k + 1 WHERE id = 1;\n", i); i%100 == 0 {
+			sql.WriteString("COMMIT;\n")
+		}
+	}
+	_, err := r.ExecInput(t.Context(), holder, strings.NewReader(sql.String()+"COMMIT;"), "mariadb", sizeDatabase)
+	must(t, err)
+	r.runEverywhere(t, "SET wsrep_sync_wait = 1; SELECT 1")
+}
