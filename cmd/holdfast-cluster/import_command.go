@@ -15,6 +15,8 @@ import (
 // exitChangedValues is the exit status of an import that has ended with other rows than the dump has.
 const exitChangedValues = 3
 
+const loginUsage = "The option file `LOGIN` has the host of the old server, and a user with all privileges, in its section [client]."
+
 // importCommand defines "holdfast-cluster import", which loads a dump of a standalone server.
 func importCommand() *cobra.Command {
 	c := &cobra.Command{
@@ -98,6 +100,10 @@ func dumpCommand() *cobra.Command {
 which only its owner can read. Without a DATABASE it writes all databases, and
 "-" as FILE is standard output. The server accepts no writes meanwhile.
 
+With --follow, the server writes on, and the cluster can follow it after the
+import. Only the writers of tables that are not InnoDB wait, while these are
+read. Such a dump has all databases, and no events; the switch creates them.
+
 The command runs mariadb-dump, and adds what that program loses: all digits of
 FLOAT values, the history of system-versioned tables, characters of four bytes
 in labels and defaults, roles without an administrator, and grants to PUBLIC.
@@ -105,6 +111,7 @@ in labels and defaults, roles without an administrator, and grants to PUBLIC.
 The exit status is 0 after a complete dump, 1 after an error, and 2 for a wrong
 command line. After an error, FILE is as it was.`,
 		Example: `  holdfast-cluster dump --login /root/old-server.cnf old.sql
+  holdfast-cluster dump --login /root/old-server.cnf --follow old.sql
   holdfast-cluster dump --login old-server.cnf - shop blog | zstd >old.sql.zst`,
 		Args: func(c *cobra.Command, args []string) error {
 			if len(args) == 0 {
@@ -116,12 +123,15 @@ command line. After an error, FILE is as it was.`,
 	}
 	var old export.Server
 	var format string
-	c.Flags().StringVar(&old.Login, "login", "", "The option file `LOGIN` has the host, and a user with all privileges, in its section [client].")
+	c.Flags().StringVar(&old.Login, "login", "", loginUsage)
+	c.Flags().BoolVar(&old.IsFollowed, "follow", false, "Let the server write on, and store the position from which the cluster can follow it.")
 	cli.AddOutput(c.Flags(), &format, "The format of the output.")
 	c.RunE = func(c *cobra.Command, args []string) error {
 		switch {
 		case old.Login == "":
 			return cli.Usagef("dump needs --login with the option file for the old server; see %s --help", c.CommandPath())
+		case old.IsFollowed && len(args) > 1:
+			return cli.Usagef("--follow takes no DATABASE, because the switch ends all writes of the old server; dump all, and drop the others after the switch")
 		case args[0] == "-" && format == "json":
 			return cli.Usagef("the dump and --output json cannot share standard output; give a FILE")
 		case args[0] == "-":

@@ -46,7 +46,8 @@ func newCommand() *cobra.Command {
 		RunE:  cli.NoCommand,
 	}
 	root.AddCommand(
-		statusCommand(), checkCommand(), initCommand(), prepareCommand(), setupCommand(), dumpCommand(), importCommand(), convertCommand(),
+		statusCommand(), checkCommand(), initCommand(), prepareCommand(), setupCommand(), dumpCommand(), importCommand(),
+		followCommand(), switchCommand(), convertCommand(),
 		migrateCommand(), upgradeCommand(), restartCommand(), encryptCommand(), rekeyCommand(), renewCommand(), authorityCommand(), abortCommand(),
 		addCommand(), replaceCommand(), removeCommand(), serveCommand(), storeCommand(), backUpCommand(), workCommand(),
 	)

@@ -10,7 +10,9 @@ import (
 	"holdfast/internal/cli"
 	"holdfast/internal/cluster/config"
 	"holdfast/internal/cluster/movein"
+	"holdfast/internal/cluster/movein/cutover"
 	"holdfast/internal/cluster/movein/export"
+	"holdfast/internal/cluster/movein/follow"
 	"holdfast/internal/cluster/state"
 	"holdfast/internal/cluster/status"
 	"holdfast/internal/verdict"
@@ -24,7 +26,7 @@ func TestSurface(t *testing.T) {
 		surface.Commands(newCommand()),
 		optionsBeforeTheCommand(t, missing),
 		surface.ExitStatuses(map[string]int{
-			"success": exitStatus("--help"), "failure": cli.ExitFailed, "changed values": exitChangedValues,
+			"success": exitStatus("--help"), "failure": cli.ExitFailed, "changed values": exitChangedValues, "error after a switch": exitAfterSwitch,
 			"wrong usage": exitStatus("WORD"), "wrong setting": exitStatus("setup", "--dry-run", "--settings", missing),
 			"status ok": verdict.OK.ExitStatus(), "status warning": verdict.Warning.ExitStatus(),
 			"status critical": verdict.Critical.ExitStatus(), "status unknown": verdict.Unknown.ExitStatus(),
@@ -33,6 +35,8 @@ func TestSurface(t *testing.T) {
 		surface.JSON[status.Status](t, "status"),
 		surface.JSON[movein.Result](t, "import"),
 		surface.JSON[export.Result](t, "dump"),
+		surface.JSON[follow.Status](t, "follow"),
+		surface.JSON[cutover.Result](t, "switch"),
 		surface.JSON[authorities](t, "authority"),
 		surface.JSON[state.Report](t, "report of a node"),
 	)

@@ -13,8 +13,11 @@ import (
 // movingInCases bring the data of a standalone server into the cluster.
 func movingInCases() []routineCase {
 	return []routineCase{{
-		name: "moving-in", expected: "after the commands of the guide, each node has the rows and accounts of a standalone server",
+		name: "moving-in", expected: "after a move with a pause, each node has the rows and accounts of a standalone server",
 		run: testMovingIn, ownCluster: true,
+	}, {
+		name: "following", expected: "with the commands of the guide, the cluster gets each write of a standalone server once, also through failovers",
+		run: testFollowing, ownCluster: true,
 	}}
 }
 
@@ -69,10 +72,13 @@ SQL`
 const historyQuery = "SELECT CAST(price AS DOUBLE), row_start, row_end FROM shop.prices FOR SYSTEM_TIME ALL ORDER BY row_start;" +
 	"SELECT table_priv FROM mysql.tables_priv WHERE user = 'PUBLIC' AND db = 'shop'"
 
-// testMovingIn runs each command of the guide moving-in.md, and then imports other dumps of the same server.
+// testMovingIn moves with a pause, as the guide moving-in.md describes it, and then imports other dumps of the same server.
 func testMovingIn(t *testing.T, f *fixture) {
 	const ownAccounts = "SELECT * FROM mysql.global_priv WHERE host = 'localhost' ORDER BY user"
 	guide := readGuideBlocks(t, "moving-in.md", 7)
+	dryRun, doImport, _ := strings.Cut(guide[2].commands, "\n")
+	doDump := strings.Replace(guide[1].commands, " --follow", "", 1)
+	oldChecksum := strings.Replace(guide[6].commands, "mariadb-dump", "mariadb-dump --defaults-file=/root/old-server.cnf", 1)
 	shell := func(node, commands string) string {
 		return f.run(t, node, "bash", "-o", "pipefail", "-ec", commands)
 	}
@@ -80,32 +86,32 @@ func testMovingIn(t *testing.T, f *fixture) {
 	servers, accounts := f.serverStartIDs(t), f.runSQL(t, "db1", ownAccounts)
 
 	shell("db1", strings.NewReplacer("= old-server", "= 127.0.0.1", "3306", "3307").Replace(guide[0].commands))
-	if out := shell("db1", "{ "+guide[1].commands+"} 2>&1 || true"); strings.Contains(out, "add the line skip-ssl") { // on Debian 13
-		shell("db1", "echo skip-ssl >>/root/old-server.cnf\n"+guide[1].commands)
+	if out := shell("db1", "{ "+doDump+"} 2>&1 || true"); strings.Contains(out, "add the line skip-ssl") { // on Debian 13
+		shell("db1", "echo skip-ssl >>/root/old-server.cnf\n"+doDump)
 	}
-	f.checkImportFails(t, strings.TrimSpace(guide[3].commands), "the view shop.with_sink (needs shop.sink)")
+	f.checkImportFails(t, strings.TrimSpace(doImport), "the view shop.with_sink (needs shop.sink)")
 	const oldServer = "mariadb --defaults-file=/root/old-server.cnf shop -e "
-	shell("db1", oldServer+`"REVOKE INSERT ON sink FROM app; DROP VIEW with_sink; DROP TABLE sink"`+"\n"+guide[1].commands)
+	shell("db1", oldServer+`"REVOKE INSERT ON sink FROM app; DROP VIEW with_sink; DROP TABLE sink"`+"\n"+doDump)
 	history := f.run(t, "db1", "sh", "-c", oldServer+`"$0" -NB`, historyQuery)
-	if out := shell("db1", guide[2].commands); !strings.Contains(out, "would convert shop.articles from MyISAM") {
+	if out := shell("db1", dryRun); !strings.Contains(out, "would convert shop.articles from MyISAM") {
 		t.Errorf("the dry run does not name the MyISAM table:\n%s", out)
 	}
 	f.checkImportFails(t, "head -n -3 /root/old.sql >/root/cut.sql; holdfast-cluster import /root/cut.sql", "the dump ends")
 	if found := f.runSQL(t, "db1", "SHOW DATABASES LIKE 'shop'"); found != "" {
 		t.Fatal("the dry run or the incomplete dump has created the database")
 	}
-	out := shell("db1", guide[3].commands)
+	out := shell("db1", doImport)
 	t.Log(out)
 	for _, want := range []string{"without a primary key: shop.visits;", "this node only: shop.nightly;"} {
 		if !strings.Contains(out, want) {
 			t.Errorf("the import does not print %q", want)
 		}
 	}
-	checksum := shell("db1", guide[4].commands)
+	checksum := shell("db1", oldChecksum)
 	checkNodes := func() {
 		t.Helper()
 		for _, node := range lab.NodeNames() {
-			if got := shell(node, guide[5].commands); got != checksum {
+			if got := shell(node, "mariadb -e 'SET wsrep_sync_wait=1; SELECT 1' >/dev/null\n"+guide[6].commands); got != checksum {
 				t.Errorf("%s has the checksum %s, the old server %s", node, got, checksum)
 			}
 			if got := f.runSQL(t, node, ownAccounts); node == "db1" && got != accounts || strings.Contains(got, `"*`) {
@@ -126,7 +132,7 @@ func testMovingIn(t *testing.T, f *fixture) {
 		"line 4: the statement failed with error 1062")
 	// mariadb-dump cannot dump this table exactly.
 	shell("db1", oldServer+"'REVOKE SELECT ON prices FROM PUBLIC; DROP TABLE prices'")
-	checksum = shell("db1", guide[4].commands)
+	checksum = shell("db1", oldChecksum)
 	const dump = "mariadb-dump --defaults-file=/root/old-server.cnf --routines --events "
 	out = shell("db1", dump+"--all-databases --system=all --replace --add-drop-database --no-autocommit --master-data --gtid --flush-privileges"+
 		" | gzip | holdfast-cluster import --replace --accept-loss --output json -")
@@ -153,7 +159,7 @@ func testMovingIn(t *testing.T, f *fixture) {
 		t.Errorf("with the new primary key, db1 has the rows %q, and db3 %q", first, last)
 	}
 
-	shell("db1", guide[6].commands+"systemctl stop old-server")
+	shell("db1", guide[5].commands+"systemctl stop old-server")
 	f.checkServersNotRestarted(t, "after the imports", servers)
 	f.waitHealthy(t, "db1")
 }

@@ -1,17 +1,21 @@
 // Package movein loads a dump of a standalone server into the cluster, through the server of this
 // node. The package dump decides on each statement; this package reads the file and runs the client.
-// The package export makes such a dump.
+// The package export makes such a dump. With follow, the cluster then gets the later writes of that server, until
+// cutover ends them. DESIGN.md argues why none is lost.
 package movein
 
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"strings"
 
 	"holdfast/internal/cluster/movein/dump"
+	"holdfast/internal/cluster/movein/follow"
+	"holdfast/internal/cluster/movein/oldserver"
 	"holdfast/internal/mariadb"
 )
 
@@ -31,6 +35,8 @@ type Options struct {
 type Result struct {
 	Changed bool `json:"changed"` // statements that write were sent to the server
 	DryRun  bool `json:"dry_run"`
+	// CanFollow means that the cluster has the position of the dump in the log of its server.
+	CanFollow bool `json:"can_follow"`
 	dump.Report
 }
 
@@ -77,6 +83,15 @@ func Import(ctx context.Context, o Options) (result Result, err error) {
 	} else if name := findNews(target, now, plan); name != "" {
 		return result, fmt.Errorf("%s was created in the cluster while the dump was checked; repeat the import", name)
 	}
+	var position oldserver.Position
+	if plan.Position != "" {
+		if err := json.Unmarshal([]byte(plan.Position), &position); err != nil || position.File == "" {
+			return result, fmt.Errorf("the line %q of the dump is damaged; dump again", dump.PositionLine)
+		}
+		if err := follow.End(ctx, o.Client); err != nil { // an earlier position does not fit these rows
+			return result, err
+		}
+	}
 	result.Changed = plan.HasWrites
 	changed, err := load(ctx, o.Client, plan, func(out io.Writer) error {
 		return in.read(ctx, "imported", func(text io.Reader) error { return dump.Convert(text, out, target, plan) })
@@ -88,7 +103,11 @@ func Import(ctx context.Context, o Options) (result Result, err error) {
 		result.Losses = append(result.Losses, "the server has changed values: "+strings.Join(changed, ", "))
 		return result, fmt.Errorf("%w; correct the columns or their values, and repeat the import with --replace", ErrChangedValues)
 	}
-	return result, nil
+	if plan.Position != "" {
+		err = follow.Prepare(ctx, o.Client, position)
+		result.CanFollow = err == nil
+	}
+	return result, err
 }
 
 // check reads the whole dump, and returns an error if its import would fail, or lose what the options do not accept.

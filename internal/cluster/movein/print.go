@@ -27,6 +27,9 @@ func (r Result) Print(out io.Writer) {
 	if len(r.Accounts) > 0 {
 		fmt.Fprintf(out, "%s accounts and roles: %s\n", imported, strings.Join(r.Accounts, ", "))
 	}
+	if r.CanFollow {
+		fmt.Fprintln(out, "to get the later writes of the old server, run holdfast-cluster follow start --login LOGIN on every node")
+	}
 	for _, warning := range r.Warnings {
 		fmt.Fprintf(out, "WARNING: %s\n", warning)
 	}

@@ -41,9 +41,9 @@ func (c *catalog) resolve(name string) string {
 	return name + "@%"
 }
 
-// isOwnAccount reports whether an account belongs to the server. The agents and the state transfers log in
+// IsOwnAccount reports whether an account belongs to the server. The agents and the state transfers log in
 // with these accounts, and the packages maintain them.
-func isOwnAccount(name string) bool {
+func IsOwnAccount(name string) bool {
 	user, isLocal := strings.CutSuffix(name, "@localhost")
 	return strings.HasPrefix(name, "debian-sys-maint@") ||
 		isLocal && slices.Contains([]string{"root", "mysql", "mariadb.sys", commitmark.Database, "mysql.sys", "mysql.session", "mysql.infoschema"}, user)
@@ -82,7 +82,7 @@ func (f *filter) decideAccount(s sqltext.Tokens, name string, item sqltext.Token
 	case name == importRole:
 		f.accounts[name] = true
 		return passWrite, nil
-	case isOwnAccount(name), item.StartsWith("CURRENT_USER", "USER ("):
+	case IsOwnAccount(name), item.StartsWith("CURRENT_USER", "USER ("):
 		return skippedOwnAccount, nil
 	case isOld && !f.target.Replace:
 		return "", fmt.Errorf("the account %s already exists in the cluster; to overwrite it with that of the dump, add --replace", name)
@@ -189,7 +189,7 @@ func (f *filter) decideGrantee(s sqltext.Tokens, name string) verdict {
 	case name == "root@localhost" && s.Has(len(s)-4, "WITH ADMIN OPTION"):
 		// Only an administrator of a role can grant it, and usually root is the only one. Without this
 		// statement, the role could never be granted again.
-	case isOwnAccount(name):
+	case IsOwnAccount(name):
 		return skippedOwnAccount
 	case f.skippedAccounts[name]:
 		return skippedLocal

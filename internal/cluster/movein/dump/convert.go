@@ -41,6 +41,7 @@ type Target struct {
 type Plan struct {
 	Report
 	HasWrites   bool
+	Position    string // after [PositionLine]; "" if the cluster cannot follow
 	prelude     string
 	isDump      bool
 	enumColumns map[string]bool
@@ -63,7 +64,7 @@ func Check(in io.Reader, trial io.Writer, target Target) (Plan, error) {
 	if err == nil && f.writes == 0 && len(f.report.Losses) == 0 {
 		err = errors.New("the dump has no database and no account to import; check the options and the exit status of the program that has written it")
 	}
-	return Plan{f.report, f.writes > 0, f.prelude(), f.isDump, f.enumColumns}, cmp.Or(err, out.Flush())
+	return Plan{f.report, f.writes > 0, f.position, f.prelude(), f.isDump, f.enumColumns}, cmp.Or(err, out.Flush())
 }
 
 // Convert reads the dump of a plan again, and writes the input for the client mariadb.

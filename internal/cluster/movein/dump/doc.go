@@ -6,4 +6,5 @@
 //
 // reader.go splits the file into statements, as the client mariadb does. filter.go passes, changes, skips
 // or refuses each statement. It refuses those that it does not know, because they could change one node only.
+// logged.go does the same for a statement of the binary log that the cluster follows.
 package dump

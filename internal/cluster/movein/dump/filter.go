@@ -173,7 +173,8 @@ func (f *filter) skipLocal(kind, name string) verdict {
 
 // IsSystemDatabase reports whether a database belongs to MariaDB or to Holdfast.
 func IsSystemDatabase(name string) bool {
-	return name == "mysql" || name == "sys" || name == commitmark.Database || strings.EqualFold(name, "performance_schema") || strings.EqualFold(name, "information_schema")
+	return name == "mysql" || name == "sys" || name == commitmark.Database || name == FollowDatabase ||
+		strings.EqualFold(name, "performance_schema") || strings.EqualFold(name, "information_schema")
 }
 
 // decideUse decides on USE.

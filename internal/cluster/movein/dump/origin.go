@@ -14,11 +14,15 @@ const (
 	LastLine  = "-- Dump completed"
 )
 
+// PositionLine begins the line that says from where a cluster can follow the server of the dump.
+const PositionLine = "-- Holdfast position: "
+
 // origin has the signs of the program that has written the file, and of the end that this program writes.
 type origin struct {
-	isDump    bool // of mariadb-dump or mysqldump; otherwise an export of another program, or a script
-	isMariaDB bool // of mariadb-dump
-	hasHeader bool // missing with --compact
+	isDump    bool   // of mariadb-dump or mysqldump; otherwise an export of another program, or a script
+	isMariaDB bool   // of mariadb-dump
+	hasHeader bool   // missing with --compact
+	position  string // after PositionLine
 
 	openComments  int             // first comments without their last comment
 	saved         map[string]bool // the session variables that the file has saved, and not restored yet
@@ -37,6 +41,8 @@ func (f *filter) readComment(line []byte) {
 		f.isDump, f.hasHeader = true, true
 		f.isMariaDB = f.isMariaDB || bytes.Contains(line, []byte("MariaDB"))
 		f.openComments++
+	case hasPrefix(line, PositionLine):
+		f.position = string(line[len(PositionLine):])
 	case hasPrefix(line, LastLine):
 		f.openComments = max(0, f.openComments-1)
 	case f.isDump && (hasPrefix(line, "-- failed on view ") || hasPrefix(line, "-- insufficient privileges to ")):

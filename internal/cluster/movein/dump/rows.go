@@ -128,7 +128,7 @@ func (f *filter) readSystemRows(table string, rows iter.Seq[[3]string]) {
 	switch table {
 	case "global_priv", "user":
 		for row := range rows {
-			if name := accountName(row[1], row[0], row[0] != ""); !isOwnAccount(name) {
+			if name := accountName(row[1], row[0], row[0] != ""); !IsOwnAccount(name) {
 				f.listedAccounts[name] = true
 			}
 		}

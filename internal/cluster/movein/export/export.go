@@ -5,7 +5,6 @@ package export
 
 import (
 	"bufio"
-	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -22,10 +21,13 @@ import (
 type Server struct {
 	program.Runner
 	Login string // an option file with the section [client]
+	// IsFollowed lets the server write on, and adds the position from which a cluster can follow it. The dump then has
+	// all databases, and no events.
+	IsFollowed bool
 }
 
-// session makes a session independent of the global variables of the server.
-const session = "SET NAMES utf8mb4, sql_mode = '', time_zone = '+00:00', sql_select_limit = 18446744073709551615, sql_big_selects = 1," +
+// setup makes a session independent of the global variables of the server.
+const setup = "SET NAMES utf8mb4, sql_mode = '', time_zone = '+00:00', sql_select_limit = 18446744073709551615, sql_big_selects = 1," +
 	" sql_quote_show_create = 1, max_statement_time = 0, wait_timeout = 2147483, net_write_timeout = 86400;\n"
 
 // queryTime limits a statement that reads no rows of a table. Listing the columns opens each table.
@@ -44,7 +46,7 @@ func (s Server) client() []string {
 func (s Server) query(ctx context.Context, statements string) ([][]string, error) {
 	ctx, cancel := context.WithTimeout(ctx, queryTime)
 	defer cancel()
-	out, err := s.Run(ctx, program.Program{Command: s.client(), Stdin: strings.NewReader(session + statements)})
+	out, err := s.Run(ctx, program.Program{Command: s.client(), Stdin: strings.NewReader(setup + statements)})
 	unescape := strings.NewReplacer(`\0`, "\x00", `\t`, "\t", `\n`, "\n", `\\`, `\`)
 	var rows [][]string
 	for line := range strings.Lines(out) {
@@ -56,7 +58,8 @@ func (s Server) query(ctx context.Context, statements string) ([][]string, error
 	return rows, err
 }
 
-// Dump writes the accounts and some databases, or all if none is named. The server accepts no writes meanwhile.
+// Dump writes the accounts and some databases, or all if none is named. Unless it is followed, the server accepts no
+// writes meanwhile.
 func (s Server) Dump(ctx context.Context, databases []string, out io.Writer) error {
 	if _, err := s.query(ctx, ""); err != nil {
 		remedy := "correct " + s.Login
@@ -67,79 +70,85 @@ func (s Server) Dump(ctx context.Context, databases []string, out io.Writer) err
 	}
 	w := bufio.NewWriterSize(out, 1<<16) // returns its first error again with Flush
 	fmt.Fprintln(w, dump.FirstLine)
-	if err := s.whileLocked(ctx, func() error { return s.writeParts(ctx, databases, w) }); err != nil {
+	var err error
+	if s.IsFollowed {
+		err = s.writeSnapshot(ctx, w)
+	} else {
+		err = s.writeLocked(ctx, databases, w)
+	}
+	if err != nil {
 		return err
 	}
 	fmt.Fprintln(w, dump.LastLine)
 	return w.Flush()
 }
 
-// whileLocked calls work while a session of its own stops all writes. It fails if that session has ended before.
-func (s Server) whileLocked(ctx context.Context, work func() error) error {
-	answers, stdout := io.Pipe()
-	statements, stdin := io.Pipe()
-	ended := make(chan error, 1)
-	go func() {
-		// The client ends at an error, but Run would wait for the end of its input.
-		_, err := s.Run(ctx, program.Program{Command: s.client(), Stdin: statements, Stdout: stdout, OnLine: func(line string) {
-			if strings.HasPrefix(line, "ERROR") {
-				stdin.Close()
-			}
-		}})
-		stdout.Close()
-		statements.Close()
-		ended <- err
-	}()
-	defer context.AfterFunc(ctx, func() { stdin.Close() })()
-	fmt.Fprint(stdin, session+"SET lock_wait_timeout = 600; FLUSH TABLES WITH READ LOCK; SELECT 'locked';\n")
-	var workError error
-	_, readError := bufio.NewReader(answers).ReadString('\n')
-	if readError == nil {
-		workError = work()
+// writeLocked writes the statements while a session stops all writes. It fails if that session has ended before.
+func (s Server) writeLocked(ctx context.Context, databases []string, w *bufio.Writer) error {
+	const lockFailure = "lock the tables of the old server: %w; use an account with all privileges, and end long statements"
+	locker := s.open(ctx)
+	defer locker.close()
+	if _, err := locker.query("SET lock_wait_timeout = 600; FLUSH TABLES WITH READ LOCK;"); err != nil {
+		return fmt.Errorf(lockFailure, err)
 	}
-	fmt.Fprint(stdin, "UNLOCK TABLES;\n")
-	stdin.Close()
-	if err := cmp.Or(<-ended, readError); err != nil && workError == nil {
-		return fmt.Errorf("lock the tables of the old server: %w; use an account with all privileges, and end long statements", err)
-	}
-	return workError
-}
-
-// writeParts writes the statements. The triggers come after all rows, because the rows must not fire them.
-func (s Server) writeParts(ctx context.Context, databases []string, w *bufio.Writer) error {
 	tables, err := s.readTables(ctx, databases)
 	if err != nil {
 		return fmt.Errorf("list the columns of the old server: %w", err)
 	}
+	tables = slices.DeleteFunc(tables, (*table).isDumpedExactly)
+	options := []string{"--events"}
+	for _, t := range tables {
+		options = append(options, "--ignore-table-data="+t.name.Database+"."+t.name.Table)
+	}
+	if err := s.writeDefinitions(ctx, databases, tables, options, w); err != nil {
+		return err
+	}
+	for _, t := range tables {
+		if err := t.writeRows(locker, "", w); err != nil {
+			return err
+		}
+	}
+	if err := s.writeTriggers(ctx, databases, w); err != nil {
+		return err
+	}
+	if _, err := locker.query("UNLOCK TABLES;"); err != nil {
+		return fmt.Errorf(lockFailure, err)
+	}
+	return nil
+}
+
+// writeDefinitions writes the accounts and what mariadb-dump writes with some options, and corrects the columns of some tables.
+func (s Server) writeDefinitions(ctx context.Context, databases []string, tables []*table, options []string, w *bufio.Writer) error {
 	roles, grants, err := s.readRoles(ctx)
 	if err != nil {
 		return fmt.Errorf("list the roles of the old server: %w", err)
 	}
 	fmt.Fprint(w, "SET NAMES utf8mb4;\n"+roles)
-	selection := []string{"--all-databases"}
-	if len(databases) > 0 {
-		selection = slices.Concat([]string{"--databases", "--"}, databases)
-	}
-	options := []string{"--system=users", "--routines", "--events", "--skip-triggers"}
-	for _, t := range tables {
-		options = append(options, "--ignore-table-data="+t.name.Database+"."+t.name.Table)
-	}
-	if err := s.runDump(ctx, append(options, selection...), w); err != nil {
+	if err := s.runDump(ctx, databases, append(options, "--system=users", "--routines", "--skip-triggers"), w); err != nil {
 		return err
 	}
 	fmt.Fprint(w, "SET NAMES utf8mb4, sql_mode = 'NO_AUTO_VALUE_ON_ZERO', time_zone = '+00:00', foreign_key_checks = 0;\n"+grants)
 	for _, t := range tables {
-		if err := s.writeTable(ctx, t, w); err != nil {
+		if err := s.writeColumns(ctx, t, w); err != nil {
 			return fmt.Errorf("dump the table %s: %w", t.name, err)
 		}
 	}
-	return s.runDump(ctx, append([]string{"--no-data", "--no-create-info", "--no-create-db", "--triggers"}, selection...), w)
+	return nil
+}
+
+// writeTriggers writes the triggers. They belong after all rows, because the rows must not fire them.
+func (s Server) writeTriggers(ctx context.Context, databases []string, w io.Writer) error {
+	return s.runDump(ctx, databases, []string{"--no-data", "--no-create-info", "--no-create-db", "--triggers"}, w)
 }
 
 // runDump runs mariadb-dump.
-func (s Server) runDump(ctx context.Context, options []string, w io.Writer) error {
+func (s Server) runDump(ctx context.Context, databases, options []string, w io.Writer) error {
+	selection := []string{"--all-databases"}
+	if len(databases) > 0 {
+		selection = slices.Concat([]string{"--databases", "--"}, databases)
+	}
 	command := []string{"mariadb-dump", "--defaults-file=" + s.Login, "--skip-lock-tables", "--default-character-set=utf8mb4", "--max-allowed-packet=1G"}
-	_, err := s.Run(ctx, program.Program{Command: append(command, options...), Stdout: w})
+	_, err := s.Run(ctx, program.Program{Command: slices.Concat(command, options, selection), Stdout: w})
 	return err
 }
 

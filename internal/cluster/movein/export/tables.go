@@ -6,22 +6,21 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"regexp"
 	"slices"
 	"strings"
 
 	"holdfast/internal/cluster/movein/dump"
 	"holdfast/internal/mariadb"
-	"holdfast/internal/program"
 	"holdfast/internal/sqltext"
 )
 
-// table is a table whose rows mariadb-dump would not write exactly.
+// table is a table that stores rows.
 type table struct {
-	name       sqltext.TableName
-	columns    []column // without those that the server computes
-	hasHistory bool     // by time; a history by transaction IDs cannot move to another server
+	name        sqltext.TableName
+	columns     []column // without those that the server computes
+	hasHistory  bool     // by time; a history by transaction IDs cannot move to another server
+	hasSnapshot bool     // of InnoDB
 }
 
 // column is a column as information_schema describes it.
@@ -30,13 +29,15 @@ type column struct {
 	isWide                                 bool // can have characters of four bytes
 }
 
+const enginesWithoutRows = "'MRG_MyISAM', 'FEDERATED', 'CONNECT', 'SPIDER', 'BLACKHOLE', 'OQGRAPH', 'SPHINX'"
+
 // columnsQuery lists the columns of the tables that store rows.
-const columnsQuery = `SELECT table_schema, table_name, table_type FROM information_schema.tables WHERE table_type IN ('BASE TABLE', 'SYSTEM VERSIONED')
-  AND engine NOT IN ('MRG_MyISAM', 'FEDERATED', 'CONNECT', 'SPIDER', 'BLACKHOLE', 'OQGRAPH', 'SPHINX');
+const columnsQuery = `SELECT table_schema, table_name, table_type, engine FROM information_schema.tables WHERE table_type IN ('BASE TABLE', 'SYSTEM VERSIONED')
+  AND engine NOT IN (` + enginesWithoutRows + `);
 SELECT table_schema, table_name, column_name, data_type, column_type, IFNULL(column_default, ''), IFNULL(generation_expression, ''),
   character_set_name IN ('utf8mb4', 'utf16', 'utf16le', 'utf32') FROM information_schema.columns ORDER BY ordinal_position;`
 
-// readTables returns the tables of some databases, or of all, that mariadb-dump would not write exactly.
+// readTables returns the tables of some databases, or of all.
 func (s Server) readTables(ctx context.Context, databases []string) ([]*table, error) {
 	rows, err := s.query(ctx, columnsQuery)
 	if err != nil {
@@ -49,8 +50,8 @@ func (s Server) readTables(ctx context.Context, databases []string) ([]*table, e
 		t := byName[name]
 		switch {
 		case dump.IsSystemDatabase(name.Database) || len(databases) > 0 && !slices.Contains(databases, name.Database):
-		case len(row) == 3:
-			byName[name] = &table{name: name, hasHistory: row[2] == "SYSTEM VERSIONED"}
+		case len(row) == 4:
+			byName[name] = &table{name: name, hasHistory: row[2] == "SYSTEM VERSIONED", hasSnapshot: row[3] == "InnoDB"}
 			tables = append(tables, byName[name])
 		case t == nil: // a view or a sequence
 		case (row[6] == "ROW START" || row[6] == "ROW END") && row[3] != "timestamp":
@@ -65,11 +66,14 @@ func (s Server) readTables(ctx context.Context, databases []string) ([]*table, e
 			t.columns = append(t.columns, column{name: "row_start", dataType: "timestamp"}, column{name: "row_end", dataType: "timestamp"})
 		}
 	}
-	return slices.DeleteFunc(tables, func(t *table) bool {
-		return !t.hasHistory && !slices.ContainsFunc(t.columns, func(c column) bool {
-			return c.dataType == "float" || c.hasWrongLabels() || c.hasWrongDefault()
-		})
-	}), nil
+	return tables, nil
+}
+
+// isDumpedExactly reports whether mariadb-dump would lose nothing of a table.
+func (t *table) isDumpedExactly() bool {
+	return !t.hasHistory && !slices.ContainsFunc(t.columns, func(c column) bool {
+		return c.dataType == "float" || c.hasWrongLabels() || c.hasWrongDefault()
+	})
 }
 
 // hasWrongLabels reports whether the server may have printed a question mark for a character of a label.
@@ -87,8 +91,8 @@ func (c column) hasWrongDefault() bool {
 	return c.isWide && strings.Contains(c.defaultValue, "?") && quotedText.FindString(c.defaultValue) == c.defaultValue && !strings.HasSuffix(c.dataType, "text")
 }
 
-// writeTable corrects the columns of a table that mariadb-dump has created, and writes its rows.
-func (s Server) writeTable(ctx context.Context, t *table, w *bufio.Writer) error {
+// writeColumns corrects the columns of a table that mariadb-dump has created.
+func (s Server) writeColumns(ctx context.Context, t *table, w *bufio.Writer) error {
 	var changes []string // in one statement, because each ALTER TABLE rounds the other defaults again
 	for _, c := range t.columns {
 		if !c.hasWrongLabels() && !c.hasWrongDefault() {
@@ -103,17 +107,7 @@ func (s Server) writeTable(ctx context.Context, t *table, w *bufio.Writer) error
 	if len(changes) > 0 {
 		fmt.Fprintf(w, "SET system_versioning_alter_history = KEEP;\nALTER TABLE %s %s;\n", t.name.Quoted(), strings.Join(changes, ", "))
 	}
-	if t.hasHistory {
-		fmt.Fprint(w, "SET system_versioning_insert_history = 1;\n")
-		defer fmt.Fprint(w, "SET system_versioning_insert_history = 0;\n")
-	}
-	rows, stdout := io.Pipe()
-	defer rows.Close()
-	go func() {
-		_, err := s.Run(ctx, program.Program{Command: s.client(), Stdin: strings.NewReader(session + t.selectRows()), Stdout: stdout})
-		stdout.CloseWithError(err)
-	}()
-	return t.writeRows(bufio.NewReader(rows), w)
+	return nil
 }
 
 // readDefinition returns the line of a column in SHOW CREATE TABLE, with its exact labels and default. It reads
@@ -184,25 +178,24 @@ func (t *table) selectRows() string {
 // statementSize is the size at which mariadb-dump, too, begins a new INSERT.
 const statementSize = 1 << 20
 
-// writeRows turns the output of selectRows into INSERT statements.
-func (t *table) writeRows(rows *bufio.Reader, w *bufio.Writer) error {
+// writeRows writes the rows that a session reads as INSERT statements. The session then runs some more statements.
+func (t *table) writeRows(from *session, after string, w *bufio.Writer) error {
+	if t.hasHistory {
+		fmt.Fprint(w, "SET system_versioning_insert_history = 1;\n")
+		defer fmt.Fprint(w, "SET system_versioning_insert_history = 0;\n")
+	}
 	var names []string
 	for _, c := range t.columns {
 		names = append(names, sqltext.QuoteName(c.name))
 	}
 	start := "INSERT INTO " + t.name.Quoted() + " (" + strings.Join(names, ", ") + ") VALUES\n"
-	for size := 0; ; {
-		line, err := rows.ReadBytes('\n')
-		if size > 0 && (errors.Is(err, io.EOF) || size+len(line) > statementSize) {
+	size := 0
+	err := from.each(t.selectRows()+after, func(line []byte) error {
+		if size > 0 && size+len(line) > statementSize {
 			fmt.Fprint(w, ";\n")
 			size = 0
 		}
-		if errors.Is(err, io.EOF) {
-			return nil
-		} else if err != nil {
-			return err
-		}
-		fields := bytes.Split(line[:len(line)-1], []byte("\t"))
+		fields := bytes.Split(line, []byte("\t"))
 		if len(fields) != 2*len(t.columns) {
 			return fmt.Errorf("a row has %d fields instead of %d; remove the option raw from the login file", len(fields), 2*len(t.columns))
 		}
@@ -214,11 +207,17 @@ func (t *table) writeRows(rows *bufio.Reader, w *bufio.Writer) error {
 			row = append(c.appendValue(row, fields[2*i][0] == '1', fields[2*i+1]), ',')
 		}
 		row[len(row)-1] = ')'
-		if _, err := w.Write(row); err != nil {
-			return err
-		}
 		size += len(row)
+		_, err := w.Write(row)
+		return err
+	})
+	if err != nil {
+		return fmt.Errorf("dump the table %s: %w", t.name, err)
 	}
+	if size > 0 {
+		fmt.Fprint(w, ";\n")
+	}
+	return nil
 }
 
 // appendValue appends a field as a literal. The client has escaped it as SQL does, except for two characters.

@@ -1,0 +1,110 @@
+package oldserver
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+)
+
+// Session is what the log has about the session that has run a statement.
+type Session struct {
+	Database  string   // "" if the statement needs none
+	SQLMode   string   // only the modes that change the meaning of quotes
+	TimeZone  string   // "" if the statement has not used it
+	Invoker   string   // user@host, if the statement depends on it
+	Settings  []string // assignments for SET
+	ErrorCode int      // of a statement that has failed after some of its work
+}
+
+// The variables of a query event, and their flags.
+const (
+	flagsVariable, modeVariable, counterVariable, charsetVariable, zoneVariable, catalogVariable = 0, 1, 3, 4, 5, 6
+	localeVariable, databaseCharsetVariable, tablesVariable, invokerVariable                     = 7, 8, 9, 11
+	microsecondsVariable, xidVariable, phaseVariable, collationsVariable                         = 128, 129, 130, 131
+
+	skipsChecks, hasExplicitDefaults, skipsForeignKeys, hasIfExists = 1 << 15, 1 << 24, 1 << 26, 1 << 28
+	hasANSIQuotes, hasNoEscapes                                     = 1 << 2, 1 << 20
+	startsAlter, commitsAlter, undoesAlter                          = 2, 4, 8
+)
+
+// decodeQuery decodes an event with the text of a statement.
+func decodeQuery(body []byte, e Event) (Event, error) {
+	c := cursor{rest: body}
+	c.take(8) // the thread, and the duration
+	databaseLength := c.length(1)
+	e.ErrorCode = c.length(2)
+	variables := cursor{rest: c.take(c.length(2))}
+	e.Database = string(c.take(databaseLength))
+	c.take(1)
+	e.SQL, e.Kind = string(c.rest), Statement
+	isPhase := e.readVariables(&variables)
+	switch {
+	case c.err != nil || variables.err != nil:
+		return Event{}, cmp.Or(c.err, variables.err)
+	case e.SQL == "BEGIN":
+		return Event{}, nil
+	case e.SQL == "COMMIT", isPhase:
+		e.Kind = Commit
+	case e.SQL == "ROLLBACK":
+		e.Kind = Rollback
+	case strings.HasPrefix(e.SQL, "SAVEPOINT "), strings.HasPrefix(e.SQL, "ROLLBACK TO "):
+		e.Kind = Savepoint
+		if strings.HasSuffix(e.SQL, `"`) && strings.Contains(e.SQLMode, "ANSI_QUOTES") {
+			e.SQL = strings.NewReplacer(`"`, "`", "`", "``").Replace(e.SQL)
+		}
+	}
+	return e, nil
+}
+
+// readVariables reads the session. It reports whether the event is a part of a two-phase ALTER TABLE that changes nothing.
+func (e *Event) readVariables(c *cursor) (isPhase bool) {
+	set := func(format string, values ...any) { e.Settings = append(e.Settings, fmt.Sprintf(format, values...)) }
+	for len(c.rest) > 0 {
+		switch c.number(1) {
+		case flagsVariable:
+			flags := c.number(4)
+			set("foreign_key_checks = %t, check_constraint_checks = %t, explicit_defaults_for_timestamp = %t, sql_if_exists = %t",
+				flags&skipsForeignKeys == 0, flags&skipsChecks == 0, flags&hasExplicitDefaults != 0, flags&hasIfExists != 0)
+		case modeVariable:
+			mode := c.number(8)
+			if set("sql_mode = %d", mode); mode&hasANSIQuotes != 0 {
+				e.SQLMode = "ANSI_QUOTES,"
+			}
+			if mode&hasNoEscapes != 0 {
+				e.SQLMode += "NO_BACKSLASH_ESCAPES"
+			}
+		case charsetVariable:
+			set("character_set_client = %d, collation_connection = %d, collation_server = %d", c.number(2), c.number(2), c.number(2))
+		case zoneVariable:
+			e.TimeZone = c.text()
+		case localeVariable:
+			set("lc_time_names = %d", c.number(2))
+		case invokerVariable:
+			if user, host := c.text(), c.text(); host != "" {
+				e.Invoker = user + "@" + host
+			}
+		case microsecondsVariable:
+			e.Time = e.Time.Add(time.Duration(c.length(3)) * time.Microsecond)
+		case phaseVariable:
+			phase := c.number(1)
+			if isPhase = phase&(startsAlter|undoesAlter) != 0; phase&(commitsAlter|undoesAlter) != 0 {
+				c.take(8)
+			}
+		case catalogVariable:
+			c.text()
+		case databaseCharsetVariable:
+			c.take(2)
+		case counterVariable:
+			c.take(4)
+		case tablesVariable, xidVariable:
+			c.take(8)
+		case collationsVariable:
+			c.take(4 * c.length(1))
+		default: // its size is unknown, and the character set can come after it
+			c.rest, c.err = nil, errors.New("a statement has a setting that Holdfast does not know; move with a pause")
+		}
+	}
+	return isPhase
+}

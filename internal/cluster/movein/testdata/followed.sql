@@ -1,0 +1,28 @@
+
+-- A load in which each lost or repeated write shows.
+CREATE DATABASE busy;
+USE busy;
+CREATE TABLE counter (id INT PRIMARY KEY, n INT);
+INSERT INTO counter VALUES (1, 0);
+CREATE TABLE orders (id INT AUTO_INCREMENT PRIMARY KEY, weight FLOAT, at TIMESTAMP(6));
+CREATE TABLE items (id INT AUTO_INCREMENT PRIMARY KEY, parent INT, FOREIGN KEY (parent) REFERENCES orders (id) ON DELETE CASCADE ON UPDATE CASCADE);
+CREATE TRIGGER ordered AFTER INSERT ON orders FOR EACH ROW INSERT INTO items (parent) VALUES (NEW.id), (NEW.id);
+CREATE TABLE visits (n INT, name CHAR(36)) ENGINE=MyISAM;
+CREATE TABLE orders_of_app (n INT);
+CREATE TABLE heads (side CHAR(1) PRIMARY KEY);
+CREATE TABLE tails LIKE heads;
+INSERT INTO heads VALUES ('h');
+INSERT INTO tails VALUES ('t');
+DELIMITER //
+CREATE PROCEDURE work() BEGIN
+  START TRANSACTION;
+  UPDATE counter SET n = n + 1;
+  INSERT INTO orders (weight, at) VALUES (RAND(), SYSDATE(6));
+  DELETE FROM orders WHERE id + 3 = LAST_INSERT_ID() AND id % 2;
+  INSERT INTO visits VALUES (1, UUID());
+  INSERT INTO orders_of_app VALUES (1);
+  COMMIT;
+END//
+DELIMITER ;
+SET @long = CONCAT('CREATE PROCEDURE long_one() DO ''', REPEAT('x', 70000), '''');
+EXECUTE IMMEDIATE @long;
