@@ -77,7 +77,8 @@ func testProduction(t *testing.T) {
 			t.Errorf("%s has the sizes %s, want %s", node, got, want)
 		}
 	}
-	f.checkEverywhere(t, "SELECT CONCAT_WS(' ', @@log_bin + 0, @@table_open_cache_instances, CONVERT_TZ('2020-07-01 12:00', 'UTC', 'Europe/Berlin'))", "1 8 2020-07-01 14:00:00")
+	f.checkEverywhere(t, "SELECT CONCAT_WS(' ', @@log_bin + 0, CONVERT_TZ('2020-07-01 12:00', 'UTC', 'Europe/Berlin'))", "1 2020-07-01 14:00:00")
+	f.checkExit(t, "db1", 0, "systemctl show --property=LimitNOFILE mariadb", "=200000") // a container may allow fewer
 	f.checkExit(t, "db3", 0, `bash -c 'exec 3<>/dev/tcp/192.168.205.71/19202; printf "GET /metrics HTTP/1.0\r\n\r\n" >&3; grep crmbridge_info <&3'`)
 	checkNoMatch(t, out+f.run(t, "db1", "sh", "-ec", "cibadmin --query; journalctl; holdfast-cluster status --output json"), secret)
 
