@@ -7,6 +7,7 @@ import (
 
 	"holdfast/internal/cluster/plan"
 	"holdfast/internal/cluster/state"
+	"holdfast/internal/mariadb/options"
 	"holdfast/internal/settings"
 )
 
@@ -15,9 +16,14 @@ const applyOptions = "run holdfast-cluster prepare on every node, and then on on
 
 // lacks adds a problem of the running server. It is only a warning if the operator has chosen it with one of some options.
 func (c *checker) lacks(problem string, names ...string) {
+	const chosen = "%s; unless you want this, remove %s from %s, and " + applyOptions
+	arguments := options.ParseDefaults(strings.Join(c.o.ServerArguments(), "\n"), "")
 	for _, name := range names {
-		if c.o.OperatorOptions().Has(name) {
-			c.warnf("%s; unless you want this, remove %s from %s, and %s", problem, name, c.o.FileWith(name), applyOptions)
+		if arguments.Has(name) {
+			c.warnf(chosen, problem, name, "the arguments in "+state.MariaDB)
+			return
+		} else if c.o.OperatorOptions().Has(name) {
+			c.warnf(chosen, problem, name, c.o.FileWith(name))
 			return
 		}
 	}
@@ -66,14 +72,14 @@ func (c *checker) checkBinaryLogs() {
 	}
 }
 
-// ZoneQuery returns 1 if the server knows a time zone by its name.
-const ZoneQuery = "SELECT CONVERT_TZ('2020-07-01', 'UTC', 'Europe/Berlin') IS NOT NULL"
+// zoneQuery returns 1 if the server knows a time zone by its name.
+const zoneQuery = "SELECT CONVERT_TZ('2020-07-01', 'UTC', 'Europe/Berlin') IS NOT NULL"
 
 func (c *checker) checkTimeZones() {
 	if !c.hasServer() {
 		return
 	}
-	switch rows, err := c.o.Query(ZoneQuery, queryTime); {
+	switch rows, err := c.o.Query(zoneQuery, queryTime); {
 	case err != nil || len(rows) == 0:
 		c.unknownf("the server did not convert a time; see holdfast-cluster status")
 	case rows[0][0] != "1":

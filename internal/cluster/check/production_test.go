@@ -36,6 +36,8 @@ func TestSizes(t *testing.T) {
 	checkRows(t, "memory", []row{
 		{"Debian's pool", "", has8GB, "the buffer pool has 128 MB, but this machine suits 4736 MB, so more reads wait for the disk; " + prepareAndRestart},
 		{"chosen", "", all(has8GB, sets("innodb_buffer_pool_size=128M")), "WARN unless you want this, remove innodb_buffer_pool_size from " + statetest.LaterFile},
+		{"chosen in the unit", "", all(has8GB, prints("ExecStart", "ExecStart={ path=/usr/sbin/mariadbd ; argv[]=/usr/sbin/mariadbd --innodb-buffer-pool-size=128M ; ignore_errors=no }\n")),
+			"WARN remove innodb_buffer_pool_size from the arguments in mariadb.service"},
 		{"little memory for the node", "MEMORY=1G", has8GB, ""},
 		{"sized", "", all(has8GB, pool("4294967296")), ""},
 		{"the machine has shrunk", "", all(has8GB, pool("17179869184")), "16384 MB of the 8192 MB of this machine, so the kernel can kill the server"},
