@@ -1,14 +1,12 @@
 package status
 
 import (
-	"cmp"
 	"net/netip"
 	"slices"
 	"strings"
 	"time"
 
 	"holdfast/cib"
-	"holdfast/internal/backupstatus"
 	"holdfast/internal/cluster/state"
 	"holdfast/internal/nodestate"
 	"holdfast/internal/pacemaker"
@@ -55,7 +53,7 @@ func (r Reading) addFacts(f *verdict.Facts) {
 	c, writer := r.Cluster, r.floatingIPForWriting()
 	names := slices.Sorted(slices.Values(c.NodeNames()))
 	f.HasDC, f.IsQuorate, f.IsFencingEnabled, f.Problems = c.HasDC, c.Quorate, c.IsFencingEnabled(), slices.Clone(r.Problems)
-	f.IsUnmanaged, f.Backup = c.IsUnmanaged(writer) || c.IsUnmanaged(state.Galera), r.newestBackup(names)
+	f.IsUnmanaged, f.Backup = c.IsUnmanaged(writer) || c.IsUnmanaged(state.Galera), state.NewestBackup(r.Reports, names)
 	for _, id := range []string{writer, state.Galera, c.Resource(state.Galera).Parent} {
 		if id != "" && strings.EqualFold(c.SettingsOf(id)["target-role"], "Stopped") {
 			f.Disabled = id
@@ -151,14 +149,4 @@ func (r Reading) role(name string) verdict.Role {
 		return verdict.Starting
 	}
 	return verdict.Stopped
-}
-
-// newestBackup uses the node that has seen the newest backup, and has read the store last.
-func (r Reading) newestBackup(nodes []string) (newest *backupstatus.Status) {
-	for _, node := range nodes {
-		if b := r.Reports[node].Backup; b != nil && (newest == nil || cmp.Or(b.NewestTime.Compare(newest.NewestTime), b.Checked.Compare(newest.Checked)) > 0) {
-			newest = b
-		}
-	}
-	return newest
 }
