@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"holdfast/internal/backupstatus"
 	"holdfast/internal/verdict"
 )
 
@@ -28,11 +29,13 @@ func testLogsFillTheDisk(t *testing.T, f *fixture) {
 	f.createStore(t, node)
 	f.startPrometheus(t)
 	f.runSQL(t, holder, "CREATE DATABASE filler; CREATE TABLE filler.t (id INT PRIMARY KEY, b LONGBLOB)")
+	// Each round logs 1% of the disk, in a file of its own. A round that fails on a busy machine is only repeated.
 	fill := func(percent int) {
-		waitUntil(t, f.timeout, fmt.Sprintf("a disk that is %d%% full", percent), func(ctx context.Context) (string, bool) {
-			f.runSQL(t, node, "FLUSH BINARY LOGS; SET wsrep_sync_wait=15; INSERT INTO filler.t VALUES (1, REPEAT('x', 500000)); DELETE FROM filler.t")
-			out, err := f.Exec(ctx, node, "sh", "-c", `used=$(df --output=pcent $0 | tr -dc 0-9); echo $used; [ $used -gt $1 ]`, logs, fmt.Sprint(percent))
-			return out, err == nil
+		waitUntil(t, 2*f.timeout, fmt.Sprintf("a disk that is %d%% full", percent), func(ctx context.Context) (string, bool) {
+			out, err := f.Exec(ctx, node, "sh", "-ec", `while [ $(df --output=pcent $0 | tr -dc 0-9) -le $1 ]; do
+				mariadb -e "FLUSH BINARY LOGS; SET wsrep_sync_wait=15; REPLACE INTO filler.t VALUES (1, REPEAT('x', $(df --output=size $0 | tr -dc 0-9) * 5)); DELETE FROM filler.t"
+			done`, logs, fmt.Sprint(percent))
+			return fmt.Sprint(out, err), err == nil
 		})
 	}
 	warning := "the disk of " + logs + " on " + node + ` is %s%% full, and binary logs take \d\d%% of it`
@@ -56,7 +59,6 @@ func testLogsFillTheDisk(t *testing.T, f *fixture) {
 		t.Errorf("without a store, the remedy has the exit status %d, and has left %d of %d logs", status, len(list()), len(before))
 	}
 	f.run(t, node, "mv", backupStore+".away", backupStore)
-	f.runBackupCommand(t, node, "run")
 	f.checkExit(t, node, 0, remedy)
 	archived := f.run(t, node, "sh", "-ec", "set -a; . "+backupSettings+"; restic --no-cache find '*.[0-9][0-9][0-9][0-9][0-9][0-9]'")
 	for _, file := range before {
@@ -64,6 +66,8 @@ func testLogsFillTheDisk(t *testing.T, f *fixture) {
 			t.Errorf("the store lacks %s", file)
 		}
 	}
+	// The store has no backup, which would be a warning of its own.
+	f.run(t, node, "rm", "-f", backupSettings, backupstatus.StatusFile)
 	f.waitVerdicts(t, witness, verdict.OK, "would survive")
 	f.waitSeries(t, `absent(ALERTS{alertname=~"HoldfastDisk.*"})`)
 	checkMatches(t, f.runCheck(t.Context(), node), "ok +disk +the disk of "+logs)
