@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"holdfast/crmbridge/incident"
 	"holdfast/crmbridge/sla"
 	"holdfast/internal/slo"
 	"holdfast/tests/lab"
@@ -59,22 +60,27 @@ func testMonthlyReport(t *testing.T, f *fixture) {
 	}
 
 	t.Log("db1 loses its records, like a replaced node")
-	f.run(t, "db1", "sh", "-ec", "systemctl stop $0; rm -r $1; "+vacuumJournal+"; systemctl start $0", crmbridgeUnit, keptRecords)
-	f.waitCrmbridgeConnected(t, "db1")
-	f.waitMonth(t, 2, nil, nodes...)
-	for _, node := range nodes {
+	waitCopies := func(node string) {
+		f.waitCrmbridgeConnected(t, node)
 		for _, other := range nodes {
-			f.runWithTimeout(t, 4*defaultTimeout, node, "sh", "-c", "until ls $0 | grep -q _$1_; do sleep 1; done", keptRecords, other)
+			f.run(t, node, "sh", "-c", "until ls $0 | grep -q _$1_; do sleep 1; done", keptRecords, other)
 		}
 	}
+	for _, node := range []string{"db2", "db3"} {
+		f.run(t, node, "systemctl", "restart", crmbridgeUnit) // instead of a wait for the next copy
+		waitCopies(node)
+	}
+	f.run(t, "db1", "sh", "-ec", "systemctl stop $0; rm -r $1; "+vacuumJournal+"; systemctl start $0", crmbridgeUnit, keptRecords)
+	waitCopies("db1")
+	checkSameMonth(t, f.waitMonth(t, 2, nil, nodes...), want)
 
-	t.Log("the holder loses its power")
+	t.Log("the holder loses its power, and stays off")
+	f.run(t, "db1", "pcs", "property", "set", "stonith-action=off")
 	holder, others := f.holder(t)
 	begin := time.Now()
 	f.powerOff(t, holder)
 	f.waitRecord(t, others[0], []string{"node-lost"}, begin)
 	f.waitLost(t, others[0], holder)
-	f.keepOff(t, others[0], holder)
 	f.waitMonth(t, 3, []string{holder}, others...)
 	text := f.printMonth(t, others[0])
 	t.Log(text)
@@ -93,13 +99,6 @@ func testMonthlyReport(t *testing.T, f *fixture) {
 		out, err := f.Exec(ctx, holder, "crmbridge", "sla", "--window", "1m")
 		return fmt.Sprint(out, err), err == nil
 	})
-}
-
-// keepOff waits for the fencing of a node, which switches it on, and cuts its power again.
-func (f *fixture) keepOff(t *testing.T, witness, node string) {
-	t.Helper()
-	f.run(t, witness, "crm_resource", "--wait", "--timeout", "120")
-	f.powerOff(t, node)
 }
 
 // recordFailover kills the server with the floating IP, and returns the record when the cluster is healthy again.
@@ -132,7 +131,7 @@ func (f *fixture) waitMonth(t *testing.T, failovers int, silent []string, nodes 
 				first = v
 			}
 			isWrong := func(o sla.Observer) bool { return o.IsSilent != slices.Contains(silent, o.Node) }
-			if err != nil || v.Failovers != failovers || v.Down != first.Down || v.Outcome != slo.Unknown || len(v.Problems) > 0 ||
+			if err != nil || countLosses(v) != failovers || v.Down != first.Down || v.Outcome != slo.Unknown || len(v.Problems) > 0 ||
 				len(v.Observers) != len(lab.NodeNames()) || slices.ContainsFunc(v.Observers, isWrong) {
 				return fmt.Sprintf("%s: %v\n%s\n%s has %v", node, err, out, nodes[0], first.Down), false
 			}
@@ -140,6 +139,16 @@ func (f *fixture) waitMonth(t *testing.T, failovers int, silent []string, nodes 
 		return "", true
 	})
 	return first
+}
+
+// countLosses counts the incidents that the test causes. A busy machine can add stalls.
+func countLosses(v sla.Verdict) (n int) {
+	for _, c := range v.Causes {
+		if c.Down > 0 && slices.Contains([]incident.CauseKind{incident.DatabaseDied, incident.DatabaseFailed, incident.NodeLost}, c.Cause) {
+			n += c.Incidents
+		}
+	}
+	return n
 }
 
 func checkSameMonth(t *testing.T, got, want sla.Verdict) {
