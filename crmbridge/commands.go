@@ -16,6 +16,7 @@ import (
 	"holdfast/crmbridge/check"
 	"holdfast/crmbridge/journal"
 	"holdfast/crmbridge/report"
+	"holdfast/crmbridge/sla"
 	"holdfast/internal/atomicfile"
 	"holdfast/internal/cli"
 	"holdfast/internal/findings"
@@ -97,7 +98,7 @@ use crm_simulate(8).`,
 			}
 			records, err := h.Find(args[0])
 			if err != nil && len(o.journals) == 0 { // a report also has the incidents that only other nodes have recorded
-				if h, err = o.readCluster(c.Context(), time.Time{}); err == nil {
+				if h, err = o.readCluster(c.Context(), sla.Span{To: o.now}); err == nil {
 					records, err = h.Find(args[0])
 				}
 			}
@@ -174,7 +175,7 @@ func (o *readOptions) compare(c *cobra.Command, p objectiveOptions) error {
 	if err != nil {
 		return err
 	}
-	h, err := o.readCluster(c.Context(), terms.Span(o.now).From)
+	h, err := o.readCluster(c.Context(), terms.Span(o.now))
 	if err != nil {
 		return err
 	}
@@ -219,7 +220,7 @@ the same as in the output of crmbridge sla.`,
 			if err != nil {
 				return err
 			}
-			h, err := o.readCluster(c.Context(), terms.Span(o.now).From)
+			h, err := o.readCluster(c.Context(), terms.Span(o.now))
 			if err != nil {
 				return err
 			}

@@ -64,11 +64,11 @@ func (o *readOptions) readNode(ctx context.Context, since time.Time, warnings io
 }
 
 // readCluster reads the given journals, or the records of all nodes.
-func (o *readOptions) readCluster(ctx context.Context, since time.Time) (report.History, error) {
+func (o *readOptions) readCluster(ctx context.Context, window sla.Span) (report.History, error) {
 	if len(o.journals) > 0 {
 		return report.Read(ctx, time.Time{}, o.now, o.journals...)
 	}
-	return report.ReadCluster(ctx, archive.In(o.state), since, o.now)
+	return report.ReadCluster(ctx, archive.In(o.state), window, o.now)
 }
 
 // addFilter defines the options that select incidents. Without --until, the period ends in a year,

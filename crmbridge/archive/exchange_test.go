@@ -60,10 +60,10 @@ func TestRecordsOutliveTheirNodes(t *testing.T) {
 		storm, ids = append(storm, r), append(ids, r.ID)
 	}
 	db1, db2, db4 := nodeWith(t, "db1", storm...), nodeWith(t, "db2"), In(t.TempDir())
-	checkContents(t, Gather(t.Context(), db4, among(db1, db2), date(0)), tenDays(), ids...)
+	checkContents(t, Gather(t.Context(), db4, among(db1, db2), tenDays()[0]), tenDays(), ids...)
 	must(t, Fetch(t.Context(), db2.store, among(db1, db2), time.Now()))
 	must(t, Fetch(t.Context(), db4, among(db2), time.Now()))
-	checkContents(t, Gather(t.Context(), db4, among(), date(0)), tenDays(), ids...)
+	checkContents(t, Gather(t.Context(), db4, among(), tenDays()[0]), tenDays(), ids...)
 }
 
 func TestManyNames(t *testing.T) {
@@ -75,7 +75,7 @@ func TestManyNames(t *testing.T) {
 	for range pageLength {
 		must(t, os.WriteFile(k.store.path(newDraft("db1", date(0)).name), f.Content, 0o600))
 	}
-	if g := Gather(t.Context(), In(t.TempDir()), among(k), date(0)); len(g.Parts) < pageLength+len(names) || len(g.Peers) != 1 {
+	if g := Gather(t.Context(), In(t.TempDir()), among(k), tenDays()[0]); len(g.Parts) < pageLength+len(names) || len(g.Peers) != 1 {
 		t.Errorf("%d parts from %v", len(g.Parts), g.Peers)
 	}
 }
@@ -87,14 +87,14 @@ func TestDamagedFile(t *testing.T) {
 	must(t, err)
 	must(t, os.Truncate(db1.store.path(names[4]), 100))
 
-	g := Gather(t.Context(), db1.store, among(db1), date(0))
+	g := Gather(t.Context(), db1.store, among(db1), tenDays()[0])
 	if covered, ids := contents(g); sla.Within(covered, tenDays()[0]) != 9*24*time.Hour || len(ids) > 0 || len(g.Problems) != 1 || !strings.Contains(g.Problems[0], string(names[4])) {
 		t.Errorf("the day of a damaged file must be unmeasured, and named: %v, %v, %v", covered, ids, g.Problems)
 	}
 	if sum, err := db1.store.Summarize(); err != nil || sum.FirstDay != "2020-01-01" || len(sum.Damaged) != 1 {
 		t.Errorf("%+v, %v", sum, err)
 	}
-	checkContents(t, Gather(t.Context(), db1.store, among(db1, db2), date(0)), tenDays(), "a")
+	checkContents(t, Gather(t.Context(), db1.store, among(db1, db2), tenDays()[0]), tenDays(), "a")
 	fresh := In(t.TempDir())
 	must(t, Fetch(t.Context(), fresh, among(db1, db2), time.Now()))
 	checkContents(t, Stored(fresh, date(0), date(10)), tenDays(), "a")
@@ -107,7 +107,7 @@ func TestNodeFailsWhileItIsAsked(t *testing.T) {
 		defer func() { keepers = nil }()
 		return among(keepers...)(ctx, node, question, isEnough)
 	}
-	if g := Gather(t.Context(), In(t.TempDir()), once, date(0)); len(g.Peers) > 0 {
+	if g := Gather(t.Context(), In(t.TempDir()), once, tenDays()[0]); len(g.Peers) > 0 {
 		t.Errorf("got %v", g.Peers)
 	}
 }
@@ -126,6 +126,15 @@ func TestReadsBackToTheBeginOfAnInterruption(t *testing.T) {
 	down.Outcome, down.ServiceBack, down.Interruptions[0].To = incident.Down, incident.Point{}, incident.Point{}
 	k := nodeWith(t, "db1", failover("db1", "old", date(0)), failover("db1", "up", date(3)), down)
 	checkContents(t, Stored(k.store, date(9), date(10)), []sla.Span{{From: date(2), To: date(10)}}, "down", "up")
+}
+
+func TestReadsOnToTheEndOfAnInterruption(t *testing.T) {
+	k := nodeWith(t, "db_1", failover("db_1", "up", date(4)), failover("db_1", "later", date(7)), failover("db_1", "newest", date(9)))
+	g := Gather(t.Context(), k.store, among(), sla.Span{From: date(0), To: date(1)})
+	checkContents(t, g, []sla.Span{{From: date(0), To: date(6)}}, "up")
+	if last := g.Parts[len(g.Parts)-1]; !last.Period.To.Equal(date(10)) {
+		t.Errorf("the end of the records is missing: %+v", last)
+	}
 }
 
 func TestPrune(t *testing.T) {

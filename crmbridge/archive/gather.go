@@ -1,6 +1,7 @@
 package archive
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -8,6 +9,7 @@ import (
 	"time"
 
 	"holdfast/crmbridge/incident"
+	"holdfast/crmbridge/sla"
 )
 
 // Gathered are the parts for a report.
@@ -18,9 +20,9 @@ type Gathered struct {
 	Problems []string
 }
 
-// Gather returns the parts that a report on the time after since needs: those of the store, and those that only the daemons
+// Gather returns the parts that a report on a window needs: those of the store, and those that only the daemons
 // have. It changes no file.
-func Gather(ctx context.Context, s Store, ask Asker, since time.Time) Gathered {
+func Gather(ctx context.Context, s Store, ask Asker, window sla.Span) Gathered {
 	var g Gathered
 	names, err := s.List()
 	if err != nil {
@@ -38,7 +40,7 @@ func Gather(ctx context.Context, s Store, ask Asker, since time.Time) Gathered {
 		return nil
 	}}
 	g.Peers, _ = f.fromAll(ctx, lists) // use returns no error
-	g.read(slices.Sorted(maps.Values(f.have)), since, func(n Name) (Part, error) {
+	g.read(slices.Sorted(maps.Values(f.have)), window, func(n Name) (Part, error) {
 		if file, isFetched := fetched[n.key()]; isFetched {
 			return file.Part()
 		}
@@ -63,7 +65,7 @@ func Stored(s Store, since, until time.Time) Gathered {
 	if err != nil {
 		g.Problems = append(g.Problems, fmt.Sprintf("The kept records were not read: %v; run the command as root.", err))
 	}
-	g.read(slices.DeleteFunc(names, func(n Name) bool { return n.day() > day(until) }), since, s.part)
+	g.read(slices.DeleteFunc(names, func(n Name) bool { return n.day() > day(until) }), sla.Span{From: since, To: until}, s.part)
 	return g
 }
 
@@ -75,25 +77,44 @@ func (s Store) part(n Name) (Part, error) {
 	return f.Part()
 }
 
-// read reads the parts from the newest back. An interruption can last for any time, so it goes on beyond since until a record
-// shows the service up, and then for one more day, which has the other nodes' records of the same incident.
-func (g *Gathered) read(names []Name, since time.Time, get func(Name) (Part, error)) {
-	var firstDay string
+// read reads the parts that concern a window, so that its cost does not grow with the history. An interruption can last for
+// any time. So on each side it goes on until a record shows the service up, and then for one more day, which has the other
+// nodes' records of the same incident.
+func (g *Gathered) read(names []Name, window sla.Span, get func(Name) (Part, error)) {
 	var problems []error
-	for _, n := range slices.Backward(names) {
-		if n.day() < firstDay {
-			break
-		}
+	add := func(n Name) Part {
 		p, err := get(n)
 		if err != nil {
 			problems = append(problems, err)
-			continue
+			return Part{}
 		}
 		g.Parts = append(g.Parts, p)
-		for _, r := range p.Records {
-			if firstDay == "" && showsServiceUp(r.Record, since) {
+		return p
+	}
+	end, _ := slices.BinarySearch(names, Name(day(window.To.Add(24*time.Hour))))
+	var firstDay, lastDay string
+	for i := end - 1; i >= 0 && names[i].day() >= firstDay; i-- {
+		for _, r := range add(names[i]).Records {
+			if up := serviceUp(r.Record); firstDay == "" && !up.IsZero() && up.Before(window.From) && r.Record.End.At.Before(window.From) {
 				firstDay = day(r.Record.Begin.At.Add(-24 * time.Hour))
 			}
+		}
+	}
+	for ; end < len(names) && (lastDay == "" || names[end].day() <= lastDay); end++ {
+		for _, r := range add(names[end]).Records {
+			if lastDay == "" && serviceUp(r.Record).After(window.To) {
+				lastDay = day(r.Written.Add(24 * time.Hour))
+			}
+		}
+	}
+	// The newest day of each node shows until when its records are known.
+	newest := map[string]string{}
+	for _, n := range slices.Backward(names[end:]) {
+		if newest[n.node()] = cmp.Or(newest[n.node()], n.day()); newest[n.node()] != n.day() {
+			continue
+		}
+		if p, err := get(n); err == nil {
+			g.Parts = append(g.Parts, Part{Node: p.Node, Period: p.Period})
 		}
 	}
 	if len(problems) > 0 {
@@ -101,12 +122,11 @@ func (g *Gathered) read(names []Name, since time.Time, get func(Name) (Part, err
 	}
 }
 
-// showsServiceUp reports whether a record proves that all interruptions before its begin have ended before a time. The
+// serviceUp returns a time at which a record proves that all earlier interruptions have ended; zero if there is none. The
 // record of a node that was cut off proves nothing.
-func showsServiceUp(r incident.Record, before time.Time) bool {
-	if !r.End.At.Before(before) || r.Open || r.Cause.Kind == incident.QuorumLoss || r.Cause.Kind == incident.ServiceUnseen {
-		return false
+func serviceUp(r incident.Record) time.Time {
+	if r.Open || r.Cause.Kind == incident.QuorumLoss || r.Cause.Kind == incident.ServiceUnseen {
+		return time.Time{}
 	}
-	up := r.ServiceUp()
-	return up.Known() && up.At.Before(before)
+	return r.ServiceUp().At
 }

@@ -94,7 +94,7 @@ func TestFullDisk(t *testing.T) {
 		k, stop := startKeeper(t, In(state))
 		must(t, k.AddRecord(failover("db1", "a", start)))
 		time.Sleep(time.Hour)
-		checkContents(t, Gather(t.Context(), In(t.TempDir()), among(k), start), []sla.Span{{From: start, To: time.Now()}}, "a")
+		checkContents(t, Gather(t.Context(), In(t.TempDir()), among(k), sla.Span{From: start, To: time.Now()}), []sla.Span{{From: start, To: time.Now()}}, "a")
 		must(t, os.Mkdir(state, 0o700))
 		time.Sleep(2 * time.Minute)
 		stop()

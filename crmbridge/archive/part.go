@@ -178,6 +178,11 @@ func (n Name) isValid() bool { return namePattern.MatchString(string(n)) }
 
 func (n Name) day() string { return string(n[:len(time.DateOnly)]) }
 
+func (n Name) node() string {
+	rest := n.key()[len(time.DateOnly)+1:]
+	return rest[:strings.LastIndexByte(rest, '_')]
+}
+
 // key is the same for all versions of a part.
 func (n Name) key() string { return string(n[:strings.LastIndexByte(string(n), '_')]) }
 

@@ -15,10 +15,10 @@ import (
 	"holdfast/internal/corosync"
 )
 
-// ReadCluster reads what all nodes have kept about the time after since. It reads this node's journal only if the daemon does
+// ReadCluster reads what all nodes have kept about a window. It reads this node's journal only if the daemon does
 // not confirm that it has kept all of it.
-func ReadCluster(ctx context.Context, store archive.Store, since, now time.Time) (History, error) {
-	g := archive.Gather(ctx, store, archive.Group.Ask, since)
+func ReadCluster(ctx context.Context, store archive.Store, window sla.Span, now time.Time) (History, error) {
+	g := archive.Gather(ctx, store, archive.Group.Ask, window)
 	if err := ctx.Err(); err != nil {
 		return History{}, err
 	}

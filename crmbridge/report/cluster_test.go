@@ -134,7 +134,7 @@ func BenchmarkMonth(b *testing.B) {
 				terms.Month, _ = sla.ParseMonth(now.AddDate(0, -ago, 0).Format("2006-01"), now)
 				alone := func(context.Context, string, string, func([]byte) bool) ([][]byte, error) { return nil, nil }
 				for b.Loop() {
-					page := withoutJournal().withCluster(archive.Gather(b.Context(), store, alone, terms.Month.From), nil).Page(terms, now)
+					page := withoutJournal().withCluster(archive.Gather(b.Context(), store, alone, terms.Month), nil).Page(terms, now)
 					if err := (Printer{Out: io.Discard, Now: now}).PrintPage(page, "test"); err != nil || page.Verdict.Outcome != slo.Met || len(page.Records) < 28*perDay {
 						b.Fatal(err, page.Verdict)
 					}
