@@ -138,6 +138,8 @@ func (m *move) dumpAndImport(t *testing.T) {
 	if err := (export.Server{Login: m.login, IsFollowed: true}).Dump(t.Context(), nil, &text); err != nil {
 		t.Fatal(err)
 	}
+	otherRelease := strings.NewReplacer(`"after_2038":true`, `"after_2038":false`, `"after_2038":false`, `"after_2038":true`)
+	m.refuse(t, otherRelease.Replace(text.String()), "cannot be followed across MariaDB 11.5")
 	if result := m.mustLoad(t, text.String(), Options{Replace: true}); !result.CanFollow {
 		t.Fatal("the import has stored no position")
 	}
@@ -327,6 +329,7 @@ func (m *move) testDifferences(t *testing.T) {
 
 func (m *move) testSwitch(t *testing.T) {
 	var services sync.WaitGroup
+	t.Cleanup(services.Wait)
 	for i, node := range []*mariadbtest.Server{m.cluster, m.peer} {
 		f := m.follower(t, node.Client(), fmt.Sprint(i))
 		services.Go(func() {

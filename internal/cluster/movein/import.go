@@ -74,7 +74,8 @@ func Import(ctx context.Context, o Options) (result Result, err error) {
 		result.Warnings = append(result.Warnings, "the dump is checked only for an empty cluster, and without a server: "+err.Error())
 		checkError = cmp.Or(checkError, fmt.Errorf("%w: %w", ErrUnchecked, err))
 	}
-	if checkError != nil || o.DryRun {
+	start, err := readStart(plan, target)
+	if checkError = cmp.Or(checkError, err); checkError != nil || o.DryRun {
 		return result, explainSignal(ctx, checkError)
 	}
 	// The check can take an hour.
@@ -83,11 +84,7 @@ func Import(ctx context.Context, o Options) (result Result, err error) {
 	} else if name := findNews(target, now, plan); name != "" {
 		return result, fmt.Errorf("%s was created in the cluster while the dump was checked; repeat the import", name)
 	}
-	var position oldserver.Position
-	if plan.Position != "" {
-		if err := json.Unmarshal([]byte(plan.Position), &position); err != nil || position.File == "" {
-			return result, fmt.Errorf("the line %q of the dump is damaged; dump again", dump.PositionLine)
-		}
+	if start != nil {
 		if err := follow.End(ctx, o.Client); err != nil { // an earlier position does not fit these rows
 			return result, err
 		}
@@ -103,11 +100,22 @@ func Import(ctx context.Context, o Options) (result Result, err error) {
 		result.Losses = append(result.Losses, "the server has changed values: "+strings.Join(changed, ", "))
 		return result, fmt.Errorf("%w; correct the columns or their values, and repeat the import with --replace", ErrChangedValues)
 	}
-	if plan.Position != "" {
-		err = follow.Prepare(ctx, o.Client, position)
+	if start != nil {
+		err = follow.Prepare(ctx, o.Client, start.Position)
 		result.CanFollow = err == nil
 	}
 	return result, err
+}
+
+// readStart returns from where the cluster can follow the server of a dump, or nil.
+func readStart(plan dump.Plan, target dump.Target) (start *oldserver.Start, err error) {
+	if plan.Position == "" {
+		return nil, nil //nolint:nilnil // most dumps have none
+	}
+	if err := json.Unmarshal([]byte(plan.Position), &start); err != nil || start == nil || start.File == "" {
+		return nil, fmt.Errorf("the line %q of the dump is damaged; dump again", dump.PositionLine)
+	}
+	return start, start.Check(target.LastTimestamp == dump.LastTimestamp2106)
 }
 
 // check reads the whole dump, and returns an error if its import would fail, or lose what the options do not accept.

@@ -71,7 +71,15 @@ func (s Server) writeSnapshot(ctx context.Context, w *bufio.Writer) error {
 	if err != nil {
 		return err
 	}
-	line, err := json.Marshal(position)
+	rows, err := conn.Query(ctx, "SELECT FROM_UNIXTIME(4294967295) IS NOT NULL")
+	if err != nil {
+		return fmt.Errorf("read the range of times of the old server: %w", err)
+	}
+	start := oldserver.Start{Position: position, IsAfter2038: rows[0][0] == "1"}
+	if i := slices.IndexFunc(tables, func(t *table) bool { return t.hasHistory }); i >= 0 {
+		start.Versioned = tables[i].name.String()
+	}
+	line, err := json.Marshal(start)
 	fmt.Fprintf(w, "%s\n%s%s\n", triggers.Bytes(), dump.PositionLine, line)
 	return err
 }

@@ -22,6 +22,23 @@ type Position struct {
 	Created uint32 `json:"created"`
 }
 
+// Start is what a dump says about following its server.
+type Start struct {
+	Position
+	Versioned string `json:"versioned"` // one of the system-versioned tables
+	// IsAfter2038 means that the server has times after 2038, and so marks the current version of a row with another one.
+	IsAfter2038 bool `json:"after_2038"`
+}
+
+// Check returns an error if a cluster cannot apply the rows of the log.
+func (s Start) Check(isAfter2038 bool) error {
+	if s.Versioned != "" && s.IsAfter2038 != isAfter2038 {
+		return fmt.Errorf("system-versioned tables such as %s cannot be followed across MariaDB 11.5, which has changed their rows; "+
+			"upgrade the older side first, or move with a pause and dump without --follow", s.Versioned)
+	}
+	return nil
+}
+
 // String returns the position for messages.
 func (p Position) String() string { return fmt.Sprintf("%s:%d", p.File, p.Offset) }
 
