@@ -105,19 +105,28 @@ func TestDryRunWithoutServer(t *testing.T) {
 	}
 }
 
+// pack compresses a text with xz or zstd.
+func pack(t *testing.T, format, text string) string {
+	t.Helper()
+	var packed bytes.Buffer
+	var w io.WriteCloser
+	var err error
+	if format == "xz" {
+		w, err = xz.NewWriter(&packed)
+	} else {
+		w, err = zstd.NewWriter(&packed)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, _ = io.WriteString(w, text) // a buffer does not fail
+	w.Close()
+	return packed.String()
+}
+
 // TestFormats reads each format whole, and cut after each of its bytes.
 func TestFormats(t *testing.T) {
 	const text = "SELECT 'ü';\n"
-	pack := func(create func(io.Writer) (io.WriteCloser, error)) string {
-		var packed bytes.Buffer
-		w, err := create(&packed)
-		if err != nil {
-			t.Fatal(err)
-		}
-		_, _ = io.WriteString(w, text) // a buffer does not fail
-		w.Close()
-		return packed.String()
-	}
 	read := func(file string) (string, error) {
 		in, err := decode(strings.NewReader(file))
 		if err != nil {
@@ -129,8 +138,8 @@ func TestFormats(t *testing.T) {
 	for name, file := range map[string]string{
 		"gzip":  compress(text),
 		"bzip2": "\x42\x5a\x68\x39\x31\x41\x59\x26\x53\x59\xa9\xf5\x72\x45\x00\x00\x04\xde\x0c\x00\x10\x40\x80\x00\x08\x0a\x04\x0c\x00\x00\x04\x08\x00\x20\x00\x31\x00\xd3\x4d\x04\x03\x46\x45\x15\x63\x4a\x92\xbb\x3c\x5d\xc9\x14\xe1\x42\x42\xa7\xd5\xc9\x14",
-		"xz":    pack(func(w io.Writer) (io.WriteCloser, error) { return xz.NewWriter(w) }),
-		"zstd":  pack(func(w io.Writer) (io.WriteCloser, error) { return zstd.NewWriter(w) }),
+		"xz":    pack(t, "xz", text),
+		"zstd":  pack(t, "zstd", text),
 	} {
 		if got, err := read(file + file); got != text+text || err != nil {
 			t.Errorf("%s: got %q, %v", name, got, err)

@@ -158,7 +158,7 @@ func (s servers) testPlainDumps(t *testing.T) {
 }
 
 func (s servers) testOtherFiles(t *testing.T) {
-	for _, name := range []string{"phpmyadmin.sql", "script.sql", "mysql8.sql"} {
+	for _, name := range []string{"phpmyadmin.sql", "script.sql", "mysql57.sql", "mysql8.sql"} {
 		t.Run(name, func(t *testing.T) {
 			text := sample(t, name)
 			// MariaDB itself knows neither the GTIDs of MySQL nor, in 10.11, its collations.
@@ -172,8 +172,10 @@ func (s servers) testOtherFiles(t *testing.T) {
 				t.Errorf("tables without a primary key: %v", result.WithoutPrimaryKey)
 			}
 			s.checkRows(t, "sample")
-			s.mustLoad(t, "\ufeff"+strings.ReplaceAll(text, "\n", "\r\n"), Options{Replace: true})
-			s.checkRows(t, "sample")
+			for _, file := range []string{pack(t, "xz", "\ufeff"+strings.ReplaceAll(text, "\n", "\r\n")), pack(t, "zstd", text)} {
+				s.mustLoad(t, file, Options{Replace: true})
+				s.checkRows(t, "sample")
+			}
 		})
 	}
 }
