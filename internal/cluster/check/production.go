@@ -128,7 +128,7 @@ func (c *checker) checkBackups() {
 // checkMetrics only warns, because ALERT_COMMAND and status also alert.
 func (c *checker) checkMetrics() {
 	if nodes := c.reporting(func(r state.Report) bool { return r.LacksMetrics }); nodes != "" {
-		c.warnf("%s serves no metrics; install the package holdfast-crmbridge there, or see: systemctl status holdfast-crmbridge.socket holdfast-crmbridge", nodes)
+		c.warnf("there are no metrics on %s; install the package holdfast-crmbridge there, or see: systemctl status holdfast-crmbridge.socket holdfast-crmbridge", nodes)
 	}
 	c.otherwise("crmbridge serves metrics")
 }

@@ -54,8 +54,8 @@ func TestWhatProductionNeeds(t *testing.T) {
 	})
 	checkRows(t, "zones", []row{{"none", "", prints("SELECT CONVERT_TZ", "0\n"), "WARN the server has no time zones"}})
 	checkRows(t, "metrics", []row{
-		{"here", "", deletes(state.MetricsFile), "WARN db1 serves no metrics; install the package holdfast-crmbridge"},
-		{"on a peer", "", func(m *machine) { m.Peers["db3"].LacksMetrics = true }, "WARN db3 serves no metrics"},
+		{"here", "", deletes(state.MetricsFile), "WARN no metrics on db1; install the package holdfast-crmbridge"},
+		{"on a peer", "", func(m *machine) { m.Peers["db3"].LacksMetrics = true }, "WARN no metrics on db3"},
 	})
 	onPeer := func(s *backupstatus.Status) func(*machine) { return func(m *machine) { m.Peers["db3"].Backup = s } }
 	checkRows(t, "backup", []row{
