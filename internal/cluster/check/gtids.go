@@ -34,7 +34,7 @@ func (c *checker) checkGTIDs() {
 			report("%s counts its GTIDs by itself, so a replica would skip or repeat transactions; give it wsrep_gtid_mode=ON, "+
 				"log_slave_updates=ON and gtid_domain_id=1, and run: holdfast-cluster restart --all", node)
 		case names[g.LogName] && hasReplicas:
-			c.okf("%s has binary logs with the same name as another node, so only a reader that uses GTIDs is safe; see replicas.md", node)
+			c.warnf("%s has binary logs with the same name as another node, so only a reader that uses GTIDs is safe; see replicas.md", node)
 		default:
 			names[g.LogName] = true
 		}
@@ -57,7 +57,7 @@ func (c *checker) checkGTIDs() {
 		c.wrongf("the transaction at the position %d has the GTID number %s; holdfast-takeover.service aligns the nodes, so see journalctl -u holdfast-takeover on each",
 			seqno, strings.Join(described, ", "))
 	case len(numbers) > 1:
-		c.okf("the transaction at the position %d has the GTID number %s; before you copy data to a replica, create its account, which aligns the nodes (replicas.md)",
+		c.warnf("the transaction at the position %d has the GTID number %s; before you copy data to a replica, create its account, which aligns the nodes (replicas.md)",
 			seqno, strings.Join(described, ", "))
 	case len(described) < 2:
 		c.otherwise("the binary logs have no transaction to compare yet")
