@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"os"
 	"sync"
 	"time"
 
@@ -97,6 +98,10 @@ func collectCommand() *cobra.Command {
 	return &cobra.Command{Use: "collect", Hidden: true, Args: cobra.ExactArgs(2), RunE: func(c *cobra.Command, args []string) error {
 		started, err := time.Parse(time.RFC3339Nano, args[1])
 		if err != nil {
+			return err
+		}
+		// If a large journal exhausts the memory, the kernel must end this process, and not the server.
+		if err := os.WriteFile("/proc/self/oom_score_adj", []byte("1000"), 0); err != nil {
 			return err
 		}
 		store := archive.In(args[0])

@@ -19,7 +19,8 @@ type Disk struct {
 	Logs      int64  `json:"binary_logs"` // their bytes
 	// MiddleLog is the name of a binary log before which about half of their bytes are; "" if there is only one.
 	MiddleLog  string `json:"middle_log,omitempty"`
-	IsArchived bool   `json:"archived,omitempty"` // holdfast-backup is set up on the node
+	UnusedLogs string `json:"unused_logs,omitempty"` // their directory, if the options turn them off
+	IsArchived bool   `json:"archived,omitempty"`    // holdfast-backup is set up on the node
 }
 
 // Percent returns how full the file system is.
@@ -47,6 +48,9 @@ func (d Disk) Judge(node string) Finding {
 func (d Disk) remedy(node string) string {
 	if d.MiddleLog == "" || d.share(d.Logs) == 0 {
 		return "enlarge it, or delete files that are not MariaDB's"
+	}
+	if d.UnusedLogs != "" {
+		return "enlarge it, or once the server runs without binary logs, delete those in " + d.UnusedLogs + " on " + node
 	}
 	command := `mariadb -e "PURGE BINARY LOGS TO '` + d.MiddleLog + `'"`
 	if d.IsArchived {

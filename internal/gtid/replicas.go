@@ -14,18 +14,24 @@ func NextMark(last uint64, now time.Time) uint64 {
 	return max(last/MarkStep+1, uint64(max(now.Unix(), 0))) * MarkStep
 }
 
+// IsMark reports whether a number is a result of [NextMark], so that the numbers before it were left out on purpose. No
+// cluster counts that far by itself.
+func IsMark(number uint64) bool { return number >= 1e9*MarkStep && number%MarkStep == 0 }
+
 // Reference is the last transaction of an epoch that the node with the floating IP has noted, with its number there.
 type Reference struct {
 	Epoch   uint64 // the mark with which it begins; 0 for the first one
 	Cluster string // Galera's UUID
+	Since   int64  // the seqno at which it began; for the first one, when the cluster got its first replica
 	Position
 }
 
 // Logs describes the binary logs of a node, in the domain of the cluster.
 type Logs struct {
-	Cluster string
-	Start   uint64 // the number after which the oldest file claims to begin; 0 if it names none
-	First   uint64 // the number of the first transaction; 0 if there is none
+	Cluster    string
+	Start      uint64 // the number after which the oldest file claims to begin; 0 if it names none
+	First      uint64 // the number of the first transaction; 0 if there is none
+	FirstSeqno int64  // of the first transaction that has one; 0 if there is none
 	// Find returns the last transaction up to a seqno; zero if there is none.
 	Find func(seqno int64) Position
 }
@@ -50,7 +56,9 @@ func Judge(l Logs, references []Reference) Repair {
 		end = r.Epoch
 	}
 	// The server sends a replica the next transaction that it has, unless the oldest file begins after the replica's position.
-	if l.First > 0 && (l.Start >= l.First || l.Start == 0 && l.First > 1) {
+	// No replica is older than logs that began before the first one. All nodes can have such logs, and backups need them.
+	isOlder := len(references) > 0 && l.FirstSeqno > 0 && l.FirstSeqno <= references[len(references)-1].Since
+	if !isOlder && l.First > 0 && (l.Start >= l.First || l.Start == 0 && l.First > 1) {
 		return Repair{KeepFrom: max(l.First, l.Start+1), Reason: "the oldest binary log does not state where it begins"}
 	}
 	return Repair{}

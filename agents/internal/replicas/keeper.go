@@ -35,7 +35,7 @@ func (k *Keeper) Check(ctx context.Context, socket string, isHolder bool) (Resul
 		result, err = k.check(ctx, s, isHolder)
 	}
 	if err != nil { // the server may come back with other files
-		*k = Keeper{}
+		*k = Keeper{wasHolder: k.wasHolder}
 	}
 	return result, ignoreHarmless(err)
 }
@@ -87,7 +87,7 @@ func (k *Keeper) judge(ctx context.Context, s *session, references []gtid.Refere
 		return gtid.Repair{}, err
 	}
 	start, err := k.index.Start(0)
-	first, _, firstErr := binlog.ReadFirst(ctx, k.index.Files, s.domain)
+	first, withSeqno, firstErr := binlog.ReadFirst(ctx, k.index.Files, s.domain)
 	if err = cmp.Or(err, firstErr); err != nil {
 		return gtid.Repair{}, err
 	}
@@ -100,7 +100,7 @@ func (k *Keeper) judge(ctx context.Context, s *session, references []gtid.Refere
 		found[seqno] = p
 		return p
 	}
-	repair := gtid.Judge(gtid.Logs{Cluster: s.cluster(), Start: start, First: first.GTID.Seqno, Find: find}, references)
+	repair := gtid.Judge(gtid.Logs{Cluster: s.cluster(), Start: start, First: first.GTID.Seqno, FirstSeqno: withSeqno.Seqno, Find: find}, references)
 	if k.found = found; err != nil {
 		return gtid.Repair{}, err
 	}

@@ -27,7 +27,7 @@ var errUnsuitable = errors.New("the server has no binary logs of the cluster")
 const (
 	variablesQuery = "SHOW GLOBAL VARIABLES WHERE Variable_name IN " +
 		"('log_bin', 'log_bin_index', 'datadir', 'wsrep_on', 'wsrep_gtid_mode', 'wsrep_gtid_domain_id', 'gtid_domain_id')"
-	statusQuery = "SHOW GLOBAL STATUS WHERE Variable_name IN ('wsrep_ready', 'wsrep_cluster_state_uuid', 'Binlog_commits', 'Slaves_connected')"
+	statusQuery = "SHOW GLOBAL STATUS WHERE Variable_name IN ('wsrep_ready', 'wsrep_cluster_state_uuid', 'wsrep_last_committed', 'Binlog_commits', 'Slaves_connected')"
 )
 
 // open logs in as the OS user that runs the server.
@@ -68,14 +68,14 @@ func (s *session) cluster() string { return s.values["wsrep_cluster_state_uuid"]
 
 // references returns the newest references first; none in a cluster without replicas.
 func (s *session) references(ctx context.Context) ([]gtid.Reference, error) {
-	rows, err := s.Query(ctx, "SELECT epoch, seqno, number, cluster FROM "+gtid.Table+" ORDER BY epoch DESC")
+	rows, err := s.Query(ctx, "SELECT CONCAT_WS(' ', epoch, since, seqno, number, cluster) FROM "+gtid.Table+" ORDER BY epoch DESC")
 	if mariadb.Number(err) == mariadb.NoSuchTable {
 		return nil, nil
 	}
 	references := make([]gtid.Reference, len(rows))
 	for i, row := range rows {
 		r := &references[i]
-		_, scanErr := fmt.Sscanln(row[0]+" "+row[1]+" "+row[2]+" "+row[3], &r.Epoch, &r.Seqno, &r.Number, &r.Cluster)
+		_, scanErr := fmt.Sscan(row[0], &r.Epoch, &r.Since, &r.Seqno, &r.Number, &r.Cluster)
 		err = cmp.Or(err, scanErr)
 	}
 	return references, err
@@ -94,12 +94,12 @@ func (s *session) hasReplicas(ctx context.Context) (bool, error) {
 // createTable begins the first epoch.
 func (s *session) createTable(ctx context.Context) error {
 	return s.Exec(ctx, "CREATE TABLE IF NOT EXISTS "+gtid.Table+` (epoch BIGINT UNSIGNED PRIMARY KEY, cluster CHAR(36) CHARACTER SET ascii NOT NULL,
-		seqno BIGINT NOT NULL DEFAULT 0, number BIGINT UNSIGNED NOT NULL DEFAULT 0, local_mark BIGINT UNSIGNED NOT NULL DEFAULT 0)
+		since BIGINT NOT NULL, seqno BIGINT NOT NULL DEFAULT 0, number BIGINT UNSIGNED NOT NULL DEFAULT 0, local_mark BIGINT UNSIGNED NOT NULL DEFAULT 0)
 		ENGINE=InnoDB COMMENT='Holdfast: see replicas.md'`, s.insertEpoch(0))
 }
 
 func (s *session) insertEpoch(epoch uint64) string {
-	return fmt.Sprintf("INSERT IGNORE INTO %s (epoch, cluster) VALUES (%d, '%s')", gtid.Table, epoch, s.cluster())
+	return fmt.Sprintf("INSERT IGNORE INTO %s (epoch, cluster, since) VALUES (%d, '%s', %s)", gtid.Table, epoch, s.cluster(), s.values["wsrep_last_committed"])
 }
 
 // lastNumber returns the number of the last transaction of a domain in the binary logs.

@@ -29,7 +29,7 @@ func (e unsuitableError) Error() string {
 }
 
 // errNoLogs means that the server has no binary logs with all transactions of the cluster.
-const errNoLogs = unsuitableError("it does not run with the options of 80-binary-logs.cnf, which the user mysql must be able to read")
+const errNoLogs = unsuitableError("it does not run with the options for them that holdfast-cluster prepare writes")
 
 // errPurged means that an archive has to be repeated.
 var errPurged = errors.New("the server deleted its oldest binary log while the binary logs were archived; run the command again")

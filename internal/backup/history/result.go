@@ -10,6 +10,7 @@ import (
 	"holdfast/internal/backup/catalog"
 	"holdfast/internal/backup/shortfall"
 	"holdfast/internal/binlog"
+	"holdfast/internal/gtid"
 )
 
 // Result describes the joined transactions.
@@ -48,6 +49,9 @@ func (r *Result) add(c candidate, isBorrowed bool) {
 
 // count counts the numbers that are missing between a number and the next transaction, up to a limit.
 func (r *Result) count(after uint64, next candidate, limit uint64) {
+	if gtid.IsMark(next.GTID.Seqno) {
+		return
+	}
 	end := max(after, min(next.position.Number-1, limit))
 	checked := min(end, max(after, next.checkedUpTo))
 	r.holes, r.unchecked = r.holes+checked-after, r.unchecked+end-checked

@@ -19,15 +19,15 @@ func (c *checker) checkGTIDs() {
 	answers := c.readGTIDs(math.MaxInt64)
 	hasReplicas := slices.ContainsFunc(slices.Collect(maps.Values(answers)), func(g state.GTIDs) bool { return g.HasReplicas })
 	// Without replicas, a difference harms nothing: a restore joins the logs by Galera's position.
-	report := c.okf
+	report, reportUnknown := c.okf, c.okf
 	if hasReplicas {
-		report = c.wrongf
+		report, reportUnknown = c.wrongf, c.unknownf
 	}
 	names := map[string]bool{}
 	for _, node := range c.Names() {
 		switch g := answers[node]; {
 		case g.Error != "":
-			c.unknownf("%s does not report its GTIDs: %s", node, g.Error)
+			reportUnknown("%s does not report its GTIDs: %s", node, g.Error)
 		case g.LogName == "":
 			report("%s has no binary logs, so it cannot serve a replica; see replicas.md", node)
 		case g.IsOwnCount:
@@ -52,7 +52,7 @@ func (c *checker) checkGTIDs() {
 	}
 	switch {
 	case !isCommon:
-		c.unknownf("the nodes have logged none of the last transactions in common; write to the cluster, and run the command again")
+		reportUnknown("the nodes have logged none of the last transactions in common; write to the cluster, and run the command again")
 	case len(numbers) > 1 && hasReplicas:
 		c.wrongf("the transaction at the position %d has the GTID number %s; holdfast-takeover.service aligns the nodes, so see journalctl -u holdfast-takeover on each",
 			seqno, strings.Join(described, ", "))

@@ -24,6 +24,7 @@ func TestGTIDs(t *testing.T) {
 		{"no common transaction", "", cluster("1", state.GTIDs{LogName: "c", Seqno: 699, Number: 599}), "- the nodes have logged none of the last transactions in common"},
 		{"no logs", "", cluster("1", state.GTIDs{}), "db3 has no binary logs, so it cannot serve a replica"},
 		{"own count", "", cluster("1", state.GTIDs{LogName: "c", IsOwnCount: true}), "db3 counts its GTIDs by itself"},
+		{"encrypted without replicas", "", cluster("0", state.GTIDs{Error: "it cannot be read"}), ""},
 		{"encrypted", "", cluster("1", state.GTIDs{Error: "it cannot be read"}), "- db3 does not report its GTIDs: it cannot be read"},
 	})
 }

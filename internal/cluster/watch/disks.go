@@ -25,12 +25,14 @@ const (
 
 // directories are where the server keeps the files that grow.
 type directories struct {
-	data string
-	logs string // "" without binary logs
+	data       string
+	logs       string // "" without binary logs
+	areLogsOff bool
 }
 
 func findDirectories(all options.List) directories {
 	d := directories{data: filepath.Clean(cmp.Or(all.Get("datadir"), "/var/lib/mysql"))}
+	d.areLogsOff = all.Has("skip_log_bin") || all.Has("disable_log_bin")
 	// Logs that were switched off still take their space.
 	if name, hasLogs := all.Lookup("log_bin"); filepath.IsAbs(name) {
 		d.logs = filepath.Dir(name)
@@ -80,7 +82,9 @@ func (d directories) measure(isArchived bool) (disks []findings.Disk) {
 		}
 		if disk := &disks[len(disks)-1]; i == 1 {
 			disk.Logs, disk.MiddleLog = measureLogs(directory)
-			disk.IsArchived = isArchived
+			if disk.IsArchived = isArchived; d.areLogsOff {
+				disk.UnusedLogs = directory
+			}
 		}
 	}
 	return disks

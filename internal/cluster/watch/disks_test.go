@@ -10,10 +10,11 @@ import (
 
 func TestFindDirectories(t *testing.T) {
 	for arguments, want := range map[string]directories{
-		"":                                     {"/var/lib/mysql", ""},
-		"--datadir=/d/\n--log-bin=/l/holdfast": {"/d", "/l"},
-		"--datadir=/d\n--log-bin":              {"/d", "/d"},
-		"--datadir=/d\n--log_bin=logs/a":       {"/d", "/d/logs"},
+		"":                                     {"/var/lib/mysql", "", false},
+		"--datadir=/d/\n--log-bin=/l/holdfast": {"/d", "/l", false},
+		"--datadir=/d\n--log-bin":              {"/d", "/d", false},
+		"--datadir=/d\n--log_bin=logs/a":       {"/d", "/d/logs", false},
+		"--log_bin=/l/a\n--skip-log-bin":       {"/var/lib/mysql", "/l", true},
 	} {
 		if got := findDirectories(options.ParseDefaults(arguments, "")); got != want {
 			t.Errorf("%q: %+v, want %+v", arguments, got, want)
