@@ -269,11 +269,7 @@ func (r replicaLab) testRestartOfAll(t *testing.T) {
 	if after := deletions(); after != before {
 		t.Errorf("the nodes have deleted binary logs %d times, although they must not differ", after-before)
 	}
-	for _, node := range lab.NodeNames() {
-		r.runBackupCommand(t, node, "logs")
-	}
-	checkMatches(t, r.runBackupCommand(t, node, "run", "--here"), "replay")
-	checkMatches(t, r.runBackupCommand(t, node, "status"), "replayed")
+	r.backUpWithReplay(t, node)
 }
 
 // testFilePosition reads at a position in a file of the last holder.
