@@ -64,6 +64,7 @@ func (c *cluster) start(ctx context.Context) error {
 func (c *cluster) setVariant(ctx context.Context, v lab.Variant) error {
 	ctx, cancel := context.WithTimeout(ctx, changeTimeout)
 	defer cancel()
+	keepsResources := c.variant == lab.Holdfast && v == keepalived // saves a bootstrap
 	c.variant = ""
 	agents := v
 	changed, isWait := findWait(v)
@@ -76,8 +77,10 @@ func (c *cluster) setVariant(ctx context.Context, v lab.Variant) error {
 	if err := c.setAgent(ctx, changed); err != nil {
 		return err
 	}
-	if err := c.lab.SetAgents(ctx, agents); err != nil {
-		return err
+	if !keepsResources {
+		if err := c.lab.SetAgents(ctx, agents); err != nil {
+			return err
+		}
 	}
 	if command := variantCommand(v); command != "" {
 		if _, err := c.lab.Exec(ctx, testbed.Database, "sh", "-ec", command); err != nil {
