@@ -19,7 +19,7 @@ const (
 	// As in most databases, a few tables have most rows. They have the columns of sysbench.
 	largeTables = 20
 	// The sizes on the disk, in bytes: of a table with a few rows, and of a row with its index.
-	smallTableSize, largeRowSize = 64 << 10, 240
+	smallTableSize, largeRowSize = 64 << 10, 235
 )
 
 // largeRows returns the number of rows in each large table.
@@ -36,6 +36,7 @@ func (r sizeRun) load(t *testing.T) {
 		if out != fmt.Sprintln(r.megabytes) {
 			t.Fatalf("this lab has a database of MEGABYTES=%s; set that, or use another LAB", strings.TrimSpace(out))
 		}
+		r.run(t, "db1", "pcs", "node", "unstandby", "--all") // after an interrupted step
 		return
 	}
 	holder, others := r.holder(t)
@@ -44,14 +45,16 @@ func (r sizeRun) load(t *testing.T) {
 		r.putInStandby(t, node)
 		r.forceSST(t, node)
 	}
+	r.run(t, holder, "mount", "-o", "remount,nobarrier", "/var/lib/mysql") // each CREATE TABLE flushes the disk several times
 	var sessions sync.WaitGroup
 	errs := make([]error, 2)
-	for i := range errs {
+	for i, statements := range []string{r.createLargeTables(), r.createSmallTables()} {
 		sessions.Go(func() {
-			_, errs[i] = r.ExecInput(t.Context(), holder, strings.NewReader(r.createTables(i, len(errs))), "mariadb", sizeDatabase)
+			_, errs[i] = r.ExecInput(t.Context(), holder, strings.NewReader("SET wsrep_on = 0, sql_log_bin = 0;\n"+statements), "mariadb", sizeDatabase)
 		})
 	}
 	sessions.Wait()
+	r.run(t, holder, "mount", "-o", "remount,barrier", "/var/lib/mysql")
 	must(t, errors.Join(errs...))
 	t.Log("the tables are created")
 	r.run(t, holder, "pcs", "node", "unstandby", "--all")
@@ -60,17 +63,33 @@ func (r sizeRun) load(t *testing.T) {
 	r.run(t, "db1", "sh", "-c", fmt.Sprintf("echo %d >%s", r.megabytes, loaded))
 }
 
-// createTables returns the statements for one of several sessions, which is counted from 0. The rows compress to about a half.
-func (r sizeRun) createTables(session, sessions int) string {
-	var sql strings.Builder
-	sql.WriteString("SET wsrep_on = 0, sql_log_bin = 0, unique_checks = 0, foreign_key_checks = 0;\n") // with these, InnoDB sorts and writes whole pages
-	for i := 1 + session; i <= r.megabytes; i += sessions {
-		if i > largeTables {
-			fmt.Fprintf(&sql, "CREATE TABLE small%d (id INT PRIMARY KEY, k INT, c CHAR(64)) SELECT seq id, 0 k, SHA2(RAND(), 256) c FROM seq_1_to_50;\n", i)
-			continue
+// createLargeTables returns a script for the client mariadb. It fills one table with rows that compress to about a half, and
+// imports its file into the others, which is much faster.
+func (r sizeRun) createLargeTables() string {
+	each := func(format string) (lines string) {
+		for i := 2; i <= largeTables; i++ {
+			lines += fmt.Sprintf(format+"\n", i)
 		}
-		fmt.Fprintf(&sql, `CREATE TABLE sbtest%d (id INT PRIMARY KEY, k INT NOT NULL, c CHAR(120) NOT NULL, pad CHAR(60) NOT NULL, KEY (k));
-			INSERT INTO sbtest%[1]d SELECT seq, RAND() * %[2]d, LEFT(SHA2(RAND(), 512), 120), LEFT(SHA2(RAND(), 256), 60) FROM seq_1_to_%[2]d;`, i, r.largeRows())
+		return lines
+	}
+	const directory = "/var/lib/mysql/" + sizeDatabase
+	return fmt.Sprintf(`CREATE TABLE sbtest1 (id INT PRIMARY KEY, k INT NOT NULL, c CHAR(120) NOT NULL, pad CHAR(60) NOT NULL, KEY (k));
+		SET unique_checks = 0, foreign_key_checks = 0;
+		INSERT INTO sbtest1 SELECT seq, RAND() * %[1]d, LEFT(SHA2(RAND(), 512), 120), LEFT(SHA2(RAND(), 256), 60) FROM seq_1_to_%[1]d;
+		`, r.largeRows()) +
+		each("CREATE TABLE sbtest%d LIKE sbtest1; ALTER TABLE sbtest%[1]d DISCARD TABLESPACE;") +
+		"FLUSH TABLES sbtest1 FOR EXPORT;\n" +
+		each("system cd "+directory+" && cp -p sbtest1.ibd sbtest%d.ibd && cp -p sbtest1.cfg sbtest%[1]d.cfg") +
+		"UNLOCK TABLES;\n" +
+		each("ALTER TABLE sbtest%d IMPORT TABLESPACE;") +
+		"system rm -f " + directory + "/*.cfg\n"
+}
+
+// createSmallTables returns the statements that create all other tables.
+func (r sizeRun) createSmallTables() string {
+	var sql strings.Builder
+	for i := largeTables + 1; i <= r.megabytes; i++ {
+		fmt.Fprintf(&sql, "CREATE TABLE small%d (id INT PRIMARY KEY, k INT, c CHAR(64)) SELECT seq id, 0 k, SHA2(RAND(), 256) c FROM seq_1_to_50;\n", i)
 	}
 	return sql.String()
 }

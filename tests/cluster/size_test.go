@@ -128,7 +128,6 @@ func (r sizeRun) openLab(t *testing.T) {
 	if r.Lab, err = lab.Open(r.options.State); err == nil && kept != "" {
 		must(t, r.restorePower(t.Context())) // a step may have been interrupted
 		r.undoAllChanges(t)
-		r.run(t, "db1", "pcs", "node", "unstandby", "--all")
 		return
 	}
 	must(t, r.startNodes(t.Context()))
