@@ -347,3 +347,12 @@ func initCommand() *cobra.Command {
 		return nil
 	})
 }
+
+// checkSettingsCommand defines the command with which holdfast-cluster tests a settings file before it writes it.
+func checkSettingsCommand() *cobra.Command {
+	return onHost(&cobra.Command{
+		Use:   "check-settings [OPTION...]",
+		Short: "check the settings file",
+		Long:  "Reads the settings, and fails if they are not valid. It does not use the store.",
+	}, mode{}, func(context.Context, node.Host, []string, io.Writer) error { return nil })
+}

@@ -36,7 +36,7 @@ func newCommand() *cobra.Command {
 	}
 	root.AddCommand(
 		runCommand(), logsCommand(), listCommand(), statusCommand(), verifyCommand(), findCommand(), restoreCommand(),
-		undoCommand(), initCommand(), resticCommand(),
+		undoCommand(), initCommand(), checkSettingsCommand(), resticCommand(),
 	)
 	return root
 }

@@ -15,6 +15,7 @@ import (
 // Encrypt enables TLS for the replication and the state transfers of a running cluster. A node takes a step only when
 // every node has taken the one before, so that the nodes can always connect to each other.
 func (t Task) Encrypt() step.Plan {
+	t.addsNoDefaults = true
 	if t.Encryption = cmp.Or(t.Encryption, plan.Encrypted); t.Encryption != plan.Encrypted {
 		return step.One(step.Step{Err: config.Errorf("the settings have ENCRYPTION=%s; set ENCRYPTION=yes on every node, and run holdfast-cluster encrypt again", t.Encryption)})
 	}

@@ -25,6 +25,7 @@ type nodeChange struct {
 // ChangeNode adds, replaces or removes a node. With replace, a new machine takes over the name and the address of a
 // lost one.
 func (t Task) ChangeNode(verb, name string) step.Plan {
+	t.addsNoDefaults = true
 	return step.Decide(func(o *state.Observation) step.Plan {
 		// Pacemaker does not distinguish upper and lower case. After an interrupted removal, only the CIB has the name.
 		saved := o.SavedCIB()

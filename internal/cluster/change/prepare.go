@@ -19,6 +19,7 @@ func (t Task) Prepare() step.Plan {
 		step.Decide(func(o *state.Observation) step.Plan {
 			return step.Sequence(
 				refuse(o.Corosync().Foreign(t.Name)),
+				step.If(!t.addsNoDefaults || !o.Corosync().IsCluster(), requireRoomForLogs(o)),
 				t.prepareBackups(),
 				// pcs refuses to create a cluster on such a node.
 				step.If(o.Corosync().IsDefault(), step.Change("Debian's default one-node cluster removed", "pcs", "cluster", "destroy", "--force")))
@@ -34,6 +35,11 @@ func (t Task) Prepare() step.Plan {
 				each(plan.HiddenOptions(o), func(message string) step.Plan { return step.Sayf("%s", message) }),
 				step.If(!pcsd.IsEnabled() || !pcsd.IsActive(), step.Change("pcsd enabled and started", "systemctl", "enable", "--now", "pcsd.service")))
 		}))
+}
+
+// requireRoomForLogs ends an action that would turn the binary logs on without room for them.
+func requireRoomForLogs(o *state.Observation) step.Plan {
+	return step.If(!o.OwnOptions().Has("log_bin"), refuse(plan.LacksRoomForLogs(o)))
 }
 
 func (t Task) requirePackages() step.Plan {
@@ -57,6 +63,9 @@ func (t Task) writeOptionFile(encryption string, isApplied bool) step.Plan {
 	return step.Decide(func(o *state.Observation) step.Plan {
 		file, old := o.Stat(path), o.Read(path)
 		write := step.Write{Path: path, Text: plan.OptionFile(t.Settings, o, encryption)}
+		if t.addsNoDefaults {
+			write.Text = plan.WithoutNewDefaults(write.Text, t.Settings, o)
+		}
 		if strings.TrimSpace(old) == strings.TrimSpace(write.Text) {
 			return nil
 		}

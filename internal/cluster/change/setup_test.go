@@ -171,3 +171,14 @@ func TestInit(t *testing.T) {
 	run(floatingIP+"/25", false).fails("exists with other settings")
 	run(floatingIP+"/25", true).succeeds().runs("cp --preserve", step.Step{Write: &step.Write{Path: config.File, IsPrivate: true}}.Script())
 }
+
+func TestPrepareRequiresRoomForLogs(t *testing.T) {
+	t.Parallel()
+	w := newMachines(t, threeNodes, withFences)
+	w.node("db1").answers["--output=size --"] = state.Result{Stdout: "512000\n"}
+	w.node("db1").answers["--output=size,target"] = state.Result{Stdout: "20480 /\n"}
+	w.do("db1", "prepare").fails("can fill the file system /")
+	if w.node("db1").Stat(state.OptionFile).Exists {
+		t.Error("the option file was written")
+	}
+}

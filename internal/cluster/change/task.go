@@ -24,6 +24,8 @@ type Task struct {
 	Action  string // as it is typed, such as "upgrade" or "add db4"
 	Request string // the ID of the request for which the action runs; "" if an operator has started it
 	Work    string // a private directory, which is deleted afterwards
+
+	addsNoDefaults bool // see [plan.WithoutNewDefaults]
 }
 
 // Options are the options of the command line.

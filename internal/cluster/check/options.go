@@ -51,6 +51,7 @@ func (c *checker) checkOptionFiles() {
 	c.checkUnsafeOptions(variables)
 	c.checkModeOption()
 	c.wrong(plan.HiddenOptions(c.o)...)
+	c.wrong(plan.LacksRoomForLogs(c.o))
 	c.checkOverriddenOptions()
 	c.otherwise("the option files of the server are suitable for the cluster")
 }

@@ -95,6 +95,9 @@ func (c *checker) checkBackupFiles() {
 	if c.wrong(conflict); len(files) > 0 {
 		c.wrongf("%s does not match the settings; run: holdfast-cluster prepare", files[0].Path)
 	}
+	if plan.HasLeftBackupFile(c.Settings, c.o) {
+		c.wrongf("BACKUP_STORE is empty, but the backups go on with %s; on every node, delete that file to end them, or its first two lines to keep them", state.BackupSettingsFile)
+	}
 }
 
 // checkBackups only warns of a cluster without a store, because its operator may make backups in another way.

@@ -8,6 +8,7 @@ import (
 
 	"holdfast/internal/backupstatus"
 	"holdfast/internal/cluster/check"
+	"holdfast/internal/cluster/plan"
 	"holdfast/internal/cluster/state"
 	"holdfast/internal/cluster/state/statetest"
 )
@@ -61,6 +62,10 @@ func TestWhatProductionNeeds(t *testing.T) {
 	checkRows(t, "backup", []row{
 		{"no store", "", nil, "WARN Holdfast makes no backups of this cluster"},
 		{"not prepared", withStore, nil, "backup.password does not match the settings; run: holdfast-cluster prepare\nthere is no proven backup"},
+		{"store removed from the settings", "", all(backedUp(time.Hour), func(m *machine) {
+			files, _ := plan.BackupFiles(statetest.Settings(t, lines(withStore)...), m.Observe())
+			m.Write(files[1].Path, files[1].Text)
+		}), "BACKUP_STORE is empty, but the backups go on"},
 		{"never run", "", writes(state.BackupSettingsFile, "RESTIC_REPOSITORY=/a"), "holdfast-backup has not run on any node"},
 		{"too old", "", backedUp(72 * time.Hour), "the newest proven backup (tested by a restore) is too old: 3 days"},
 		{"a new node", "", all(backedUp(time.Hour), onPeer(nil)), "WARN db3 has not read a backup"},

@@ -38,10 +38,20 @@ func BackupFiles(s config.Settings, o *state.Observation) (files []BackupFile, c
 	for _, line := range backupLines(b) {
 		text += strings.Replace(line, "=", `="`, 1) + "\"\n"
 	}
-	if text != old {
-		files = append(files, BackupFile{state.BackupSettingsFile, text})
+	if text == old {
+		return files, ""
 	}
-	return files, ""
+	if len(b.Options) > 0 && o.HasProgram("holdfast-backup") { // with a file that it refuses, all backups would stop
+		if r := o.Run(state.Command{Args: []string{"holdfast-backup", "check-settings", "--settings", "/dev/stdin"}, Stdin: text}); !r.OK() {
+			return nil, "holdfast-backup refuses the backup.conf with BACKUP_OPTIONS, so correct that setting: " + strings.TrimPrefix(r.Tail(1), "holdfast-backup: /dev/stdin: ")
+		}
+	}
+	return append(files, BackupFile{state.BackupSettingsFile, text}), ""
+}
+
+// HasLeftBackupFile reports whether this node has the backup.conf of a BACKUP_STORE that the settings no longer have.
+func HasLeftBackupFile(s config.Settings, o *state.Observation) bool {
+	return s.Backup.Store == "" && strings.HasPrefix(o.Read(state.BackupSettingsFile), backupHeader)
 }
 
 func backupLines(b config.Backup) []string {

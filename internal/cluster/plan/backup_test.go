@@ -52,6 +52,7 @@ func TestBackupFiles(t *testing.T) {
 
 func TestWrittenBackupSettingsFollowTheSettings(t *testing.T) {
 	m := statetest.New(t)
+	m.Print("check-settings", "")
 	m.Files["/root/key"] = statetest.File{Text: "a", Mode: 0o600}
 	for _, key := range []string{"old", "a#b=$c"} {
 		s := statetest.Settings(t, "BACKUP_STORE=s3:host/b", "BACKUP_PASSWORD_FILE=/root/key", `BACKUP_OPTIONS="KEEP_CHAINS=8 AWS_SECRET_ACCESS_KEY=`+key+`"`)
@@ -61,5 +62,17 @@ func TestWrittenBackupSettingsFollowTheSettings(t *testing.T) {
 			t.Fatalf("%q, %s; want one file with the end %q", files, conflict, want)
 		}
 		m.Write(files[0].Path, files[0].Text)
+	}
+}
+
+func TestRefusedBackupSettingsAreNotWritten(t *testing.T) {
+	m := statetest.New(t)
+	m.Fail("check-settings", "holdfast-backup: /dev/stdin: line 5: there is no setting KEEP_CHAIN")
+	files, conflict := plan.BackupFiles(statetest.Settings(t, "BACKUP_STORE=/a", "BACKUP_PASSWORD=b", "BACKUP_OPTIONS=KEEP_CHAIN=8"), m.Observe())
+	if len(files) > 0 || !strings.HasSuffix(conflict, "correct that setting: line 5: there is no setting KEEP_CHAIN") {
+		t.Errorf("writes %q with the conflict %q", files, conflict)
+	}
+	if runs := m.Commands("check-settings"); len(runs) != 1 || !strings.Contains(runs[0].Stdin, `KEEP_CHAIN="8"`) {
+		t.Errorf("holdfast-backup has received %v", runs)
 	}
 }

@@ -5,12 +5,13 @@ import (
 	"slices"
 	"strings"
 
+	"holdfast/internal/cluster/config"
 	"holdfast/internal/cluster/state"
 )
 
 var (
 	// defaultsPart matches each part of the template whose options an operator may replace.
-	defaultsPart = regexp.MustCompile(`(?ms)^# --- Defaults .*?^# --- End of the defaults`)
+	defaultsPart = regexp.MustCompile(`(?ms)^# --- Defaults .*?^# --- End of the defaults.*?$`)
 	optionLine   = regexp.MustCompile(`(?m)^[\w-]+ *=.*$`)
 )
 
@@ -21,7 +22,7 @@ func withoutReplacedDefaults(template string, o *state.Observation) string {
 		return optionLine.ReplaceAllStringFunc(part, func(line string) string {
 			name, _, _ := strings.Cut(line, "=")
 			name = strings.ReplaceAll(strings.TrimSpace(name), "-", "_")
-			if slices.ContainsFunc(spellings(name), o.EarlierOptions().Has) {
+			if slices.ContainsFunc(spellings(name), o.EarlierOptions().Has) || name == expiry && keepsDebiansExpiry(o) {
 				return "# " + name + ": set in another file"
 			}
 			return line
@@ -29,10 +30,33 @@ func withoutReplacedDefaults(template string, o *state.Observation) string {
 	})
 }
 
+const expiry = "binlog_expire_logs_seconds"
+
+// keepsDebiansExpiry reports whether the operator has had binary logs without an expiry before this node had the
+// default, which would delete some of them.
+func keepsDebiansExpiry(o *state.Observation) bool {
+	return !o.OwnOptions().Has(expiry) && o.OperatorOptions().Has("log_bin") && !slices.ContainsFunc(spellings(expiry), o.OperatorOptions().Has)
+}
+
+var cacheSize = regexp.MustCompile(`gcache\.size=[^;"]*`)
+
+// WithoutNewDefaults returns an option file without the defaults, if the file of this node of a cluster has none yet. So
+// a command with another job neither resizes the server nor turns its binary logs on.
+func WithoutNewDefaults(text string, s config.Settings, o *state.Observation) string {
+	old := o.Read(state.OptionFile)
+	if !o.Corosync().IsCluster() || old == "" || defaultsPart.MatchString(old) {
+		return text
+	}
+	if size := cacheSize.FindString(old); size != "" && s.CacheSize == "" {
+		text = cacheSize.ReplaceAllLiteralString(text, size)
+	}
+	return defaultsPart.ReplaceAllLiteralString(text, "# holdfast-cluster prepare adds the defaults here.")
+}
+
 // spellings returns the names of the options that set the same variable as an option.
 func spellings(name string) []string {
 	names := []string{name, "skip_" + name, "disable_" + name, "enable_" + name, "sst." + name}
-	if name == "binlog_expire_logs_seconds" {
+	if name == expiry {
 		names = append(names, "expire_logs_days")
 	}
 	return names

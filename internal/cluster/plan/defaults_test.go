@@ -27,6 +27,7 @@ func TestDefaultsGiveWayToTheOperator(t *testing.T) {
 		{"", "log_bin", "/var/lib/mysql-binlog/holdfast-db1"},
 		{"log-bin=/srv/logs/db", "log_bin", "/srv/logs/db"},
 		{"log_bin_index=/srv/index", "log_bin", "/var/lib/mysql-binlog/holdfast-db1"},
+		{"log-bin=/srv/logs/db", "binlog_expire_logs_seconds", ""},
 		{"server_id=7", "server_id", "7"},
 		{"server_id=1", "server_id", "1"},
 		{"log_bin_trust_function_creators=0", "log_bin_trust_function_creators", "0"},
@@ -70,5 +71,42 @@ func TestReleasedBinaryLogsStay(t *testing.T) {
 		if own := o.OwnOptions().Get(option.Name); own != option.Value {
 			t.Errorf("%s, but the own file has %q", option, own)
 		}
+	}
+}
+
+func TestRoomForLogs(t *testing.T) {
+	for _, test := range []struct{ logs, option, want string }{
+		{" 20480 /", "", "can fill the file system /, which has 20 GB beside 500 GB for the data"},
+		{" 20480 /var", "", "can fill the file system /var,"},
+		{"102400 /", "", ""},
+		{"512000 /", "", ""},
+		{" 20480 /var/lib/mysql-binlog", "", ""},
+		{" 20480 /", "log_bin=/srv/logs/db", ""},
+		{" 20480 /", "skip-log-bin", ""},
+	} {
+		m := statetest.New(t)
+		m.Print("--output=size --", "1M-blocks\n512000\n")
+		m.Print("--output=size,target", "1M-blocks Mounted on\n"+test.logs+"\n")
+		m.WriteOptions(statetest.LaterFile, test.option)
+		if got := plan.LacksRoomForLogs(m.Observe()); !strings.Contains(got, test.want) || (got == "") != (test.want == "") {
+			t.Errorf("%s, %s: %q, want %q", test.logs, test.option, got, test.want)
+		}
+	}
+}
+
+func TestOtherCommandsAddNoDefaults(t *testing.T) {
+	m, s := statetest.New(t), statetest.Settings(t)
+	setMemory(m, 65536)
+	m.Write(state.CorosyncFile, "cluster_name: holdfast")
+	m.WriteOptions(state.OptionFile, `wsrep_provider_options = "gcache.size=256M; gcache.recover=yes"`)
+	for range 2 {
+		m.Write(state.OptionFile, plan.WithoutNewDefaults(plan.NewOptionFile(s, m.Observe(), plan.Encrypted), s, m.Observe()))
+		o := m.Observe()
+		if own := o.OwnOptions(); own.Has("log_bin") || own.Has(state.BufferPool) || !own.Has("sst.tkey") || o.OwnProvider().Get(state.GCache) != "256M" {
+			t.Fatalf("the file has %q", own)
+		}
+	}
+	if text := prepare(t, m).Read(state.OptionFile); plan.WithoutNewDefaults(text, s, m.Observe()) != text {
+		t.Error("a prepared node loses its defaults")
 	}
 }
