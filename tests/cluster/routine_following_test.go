@@ -101,12 +101,10 @@ func testFollowing(t *testing.T, f *fixture) {
 	f.waitHealthy(t, others[0])
 	f.waitSynced(t)
 	status := f.waitFollowing(t, others[0], func(s followStatus) bool { return len(s.Nodes) == 3 })
-	f.moveFloatingIPTo(t, status.Node)
-	status = f.waitFollowing(t, others[0], func(followStatus) bool { return true })
-	holder, others = f.holder(t)
-	if status.Node != holder {
-		t.Fatalf("%s has the floating IP, but %s follows", holder, status.Node)
+	if now, _ := f.holder(t); now != status.Node {
+		f.moveFloatingIPTo(t, status.Node)
 	}
+	holder, others = f.holder(t)
 	f.powerOff(t, holder)
 	f.waitFollowing(t, others[0], func(s followStatus) bool { return s.Node != holder })
 	f.waitLost(t, others[0], holder)

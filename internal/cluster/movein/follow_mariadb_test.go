@@ -267,7 +267,8 @@ func (m *move) testStops(t *testing.T) {
 	client := m.cluster.Client()
 	for _, c := range [][3]string{
 		{"SET binlog_format = STATEMENT; UPDATE busy.counter SET n = 0", "instead of its rows", "UPDATE busy.counter SET n = 0"},
-		{"ALTER TABLE busy.heads ADD id INT AUTO_INCREMENT UNIQUE", "each node would compute other values", "ALTER TABLE busy.heads ADD id INT NOT NULL DEFAULT 1 UNIQUE"},
+		{"ALTER TABLE busy.heads ADD id INT AUTO_INCREMENT UNIQUE", "each node would compute other values", "ALTER TABLE busy.heads ADD id INT NOT NULL DEFAULT 1 UNIQUE; ALTER TABLE busy.heads MODIFY id INT AUTO_INCREMENT"},
+		{"DELETE FROM mysql.global_priv WHERE user = 'o''hara'; FLUSH PRIVILEGES", "the rows of mysql.global_priv", "DROP USER 'o''hara'@'10.%'"},
 		{"CREATE TABLE later.own (a INT PRIMARY KEY)", "already exists", "DO 1"},
 	} {
 		m.cluster.Query(t, "CREATE TABLE IF NOT EXISTS later.own (a INT PRIMARY KEY)")
@@ -309,7 +310,11 @@ func (m *move) testDifferences(t *testing.T) {
 		{"UPDATE shop.measures SET f = 1.0000002 WHERE id = 2", "UPDATE shop.measures SET f = 1.0000001 WHERE id = 2", "the rows of shop.measures differ"},
 		{"UPDATE shop.plain SET t = CONCAT(t, ' ')", "UPDATE shop.plain SET t = LEFT(t, CHAR_LENGTH(t) - 1)", "the rows of shop.plain differ"},
 		{"CREATE TABLE shop.unlogged (a INT)", "DROP TABLE shop.unlogged", "only the old server has the table shop.unlogged"},
-		{"GRANT INSERT ON busy.* TO once", "REVOKE INSERT ON busy.* FROM once", `privilege of once@% "busy INSERT"`},
+		{"GRANT INSERT ON busy.* TO once", "REVOKE INSERT ON busy.* FROM once", `privilege of once@% "INSERT: busy"`},
+		{"REVOKE ALL ON later.* FROM owner", "GRANT ALL ON later.* TO owner", `only the cluster has the privilege of owner@% "DROP: later"`},
+		{"ALTER TABLE later.own ALTER a SET DEFAULT 5", "ALTER TABLE later.own ALTER a DROP DEFAULT", "column of later.own"},
+		{"USE later; ALTER VIEW newest AS SELECT MIN(id) AS id FROM notes", "USE later; ALTER VIEW newest AS SELECT MAX(id) AS id FROM notes", "view later.newest"},
+		{"ALTER USER once ACCOUNT LOCK", "ALTER USER once ACCOUNT UNLOCK", "lock of once@%"},
 	} {
 		m.old.Query(t, "SET sql_log_bin = 0;"+c[0])
 		result, err := cutover.Switch(t.Context(), m.options(t))
@@ -318,8 +323,19 @@ func (m *move) testDifferences(t *testing.T) {
 		}
 		m.old.Query(t, "SET sql_log_bin = 0;"+c[1])
 	}
+	// A table is emptied after the snapshot, so only a second round can find its difference.
+	m.cluster.Query(t, "INSERT INTO later.own VALUES (9)")
 	o := m.options(t)
-	o.DryRun = true
+	rebuild := sync.OnceFunc(func() { m.old.Query(t, "SET sql_log_bin = 0; TRUNCATE later.own") })
+	o.DryRun, o.Cluster = true, m.cluster.Intercept(t, func(data []byte) {
+		if bytes.Contains(data, []byte(oldserver.BeginSnapshot)) {
+			rebuild()
+		}
+	})
+	if result, _ := cutover.Switch(t.Context(), o); fmt.Sprint(result.Differences) != "[the rows of later.own differ (the old server has 0, the cluster 2)]" {
+		t.Errorf("a table that changes during the comparison has the result %+v", result)
+	}
+	m.cluster.Query(t, "DELETE FROM later.own")
 	stop := m.write(t, "root")
 	result, err := cutover.Switch(t.Context(), o)
 	if stop(); err != nil || result.Switched {
@@ -340,10 +356,28 @@ func (m *move) testSwitch(t *testing.T) {
 	}
 	m.old.Query(t, "CREATE USER app@localhost; GRANT ALL ON *.* TO app@localhost; TRUNCATE busy.orders_of_app")
 	stop := m.write(t, "app")
+	var isSwitched atomic.Bool
 	o := m.options(t)
+	// The first switch fails after it has closed the old server.
+	o.Cluster = m.cluster.Intercept(t, func(data []byte) {
+		if at := bytes.Index(data, []byte("DROP DATABASE")); at >= 0 {
+			data[at] = '?'
+		}
+	})
+	_, err := cutover.Switch(t.Context(), o)
+	checkError(t, err, "the old server no longer accepts writes")
+	if got := m.cluster.Query(t, "SELECT DISTINCT status FROM mysql.event"); got != "DISABLED" {
+		t.Errorf("before the end of the following, the events are %s", got)
+	}
+	o.Cluster = m.cluster.Intercept(t, func(data []byte) {
+		if bytes.Contains(data, []byte("MD5(CONCAT_WS")) && !isSwitched.Load() {
+			t.Error("the second switch reads rows while the applications wait")
+		}
+	})
 	o.PauseBudget = 0 // all tables are compared again after the pause, while a client writes to the cluster
 	var acknowledged int
 	o.OnSwitch = func() error {
+		isSwitched.Store(true)
 		acknowledged = stop()
 		m.checkNodes(t, "shop", "busy", "later")
 		m.cluster.Query(t, "UPDATE busy.counter SET n = n + 1")

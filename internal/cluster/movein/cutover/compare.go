@@ -3,7 +3,9 @@ package cutover
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -19,11 +21,34 @@ import (
 // beginSnapshot has a savepoint at which a session forgets its tables. ALTER TABLE would wait for it, or end it.
 var beginSnapshot = []string{oldserver.BeginSnapshot, "SAVEPOINT begun"}
 
-// compareWhileWriting compares everything in two snapshots of the same position. The cluster follows on meanwhile.
+// compareFirst compares everything before the pause, unless an earlier switch has done so, and has left the old server
+// closed: the applications then wait.
+func (c *cutover) compareFirst(ctx context.Context) error {
+	rows, err := c.control.Query(ctx, "SELECT @@global.read_only AND @@global.tx_read_only")
+	if err == nil && rows[0][0] == "1" && !c.Options.DryRun {
+		err = c.withTurn(ctx, func(*follow.Turn) error { return nil })
+		c.isClosed = c.Reopen != ""
+	}
+	const rounds = 4
+	defer func() { c.mayRepeat = false }()
+	for round := 1; round <= rounds && err == nil && !c.isClosed && (round == 1 || slices.ContainsFunc(c.tables, c.isUncompared)); round++ {
+		c.mayRepeat = round < rounds
+		err = c.compareWhileWriting(ctx)
+	}
+	return err
+}
+
+// isUncompared reports whether the rows of a table have not been compared yet.
+func (c *cutover) isUncompared(t *compare.Table) bool {
+	_, hasCost := c.costs[t.Name.Quoted()]
+	return !hasCost && !t.IsSequence
+}
+
+// compareWhileWriting compares the definitions, and the rows that are not compared yet, in two snapshots of the same position. The cluster follows on meanwhile.
 func (c *cutover) compareWhileWriting(ctx context.Context) error {
 	var sums map[*compare.Table]compare.Sum
 	err := c.withTurn(ctx, func(t *follow.Turn) (err error) {
-		if c.tables, err = compare.ReadTables(ctx, c.old); err != nil {
+		if err := c.readTables(ctx, t); err != nil {
 			return err
 		}
 		if sums, err = c.beginOldSnapshot(ctx); err != nil {
@@ -33,14 +58,14 @@ func (c *cutover) compareWhileWriting(ctx context.Context) error {
 		if c.Position = position.String(); err != nil {
 			return err
 		}
-		return cmp.Or(c.compareDefinitions(ctx, t), c.cluster.Exec(ctx, beginSnapshot...))
+		return cmp.Or(c.compareDefinitions(ctx), c.cluster.Exec(ctx, beginSnapshot...))
 	})
 	if err != nil {
 		return err
 	}
 	var rest []*compare.Table
 	for _, t := range c.tables {
-		if !t.IsSequence && t.HasSnapshot {
+		if c.isUncompared(t) && t.HasSnapshot {
 			rest = append(rest, t)
 		}
 	}
@@ -56,12 +81,19 @@ func (c *cutover) compareWhileWriting(ctx context.Context) error {
 	return cmp.Or(c.old.Exec(ctx, "ROLLBACK"), c.cluster.Exec(ctx, "ROLLBACK"), c.judge())
 }
 
+// readTables lists the tables of the old server. They have at least the statements that a turn has applied.
+func (c *cutover) readTables(ctx context.Context, t *follow.Turn) (err error) {
+	c.statements = t.Statements
+	c.tables, err = compare.ReadTables(ctx, c.old)
+	return err
+}
+
 // beginOldSnapshot begins the snapshot of the old server, and reads the tables that have none. Their writers wait meanwhile.
 func (c *cutover) beginOldSnapshot(ctx context.Context) (map[*compare.Table]compare.Sum, error) {
 	sums := map[*compare.Table]compare.Sum{}
 	var names []sqltext.TableName
 	for _, t := range c.tables {
-		if !t.IsSequence && !t.HasSnapshot {
+		if c.isUncompared(t) && !t.HasSnapshot {
 			sums[t], names = compare.Sum{}, append(names, t.Name)
 		}
 	}
@@ -92,10 +124,12 @@ func onBoth[T any](c *cutover, use func(*mariadb.Conn) (T, error)) (old, cluster
 }
 
 // compareDefinitions compares the definitions and accounts. They have no snapshot.
-func (c *cutover) compareDefinitions(ctx context.Context, t *follow.Turn) error {
+func (c *cutover) compareDefinitions(ctx context.Context) error {
 	begin := time.Now()
 	old, cluster, err := onBoth(c, func(conn *mariadb.Conn) (compare.Definitions, error) { return compare.ReadDefinitions(ctx, conn, nil) })
-	c.statements, c.listingCost = t.Statements, time.Since(begin)
+	if c.listingCost = time.Since(begin); c.Reopen != "" { // a switch has locked accounts
+		maps.DeleteFunc(old, func(d compare.Definition, _ bool) bool { return d.Kind == compare.Lock && !cluster[d] })
+	}
 	if err == nil {
 		c.addDifferences(compare.Differences(old, cluster)...)
 	}
@@ -122,11 +156,12 @@ func (c *cutover) compareRows(ctx context.Context, tables []*compare.Table) erro
 // judgeRows notes a difference between the rows of a table.
 func (c *cutover) judgeRows(t *compare.Table, want, got compare.Sum, err error) error {
 	const noSuchColumn, noSuchTable, isRebuilt = 1054, 1146, 1412
-	switch number := mariadb.Number(err); {
-	case slices.Contains([]int{noSuchColumn, noSuchTable, isRebuilt}, number) && !c.Switched:
-		// Either the definitions differ, or a statement has changed the table since the snapshot. The next comparison has it.
+	// Either the definitions differ, or a statement has changed the table since the snapshot.
+	switch isChanged := slices.Contains([]int{noSuchColumn, noSuchTable, isRebuilt}, mariadb.Number(err)); {
+	case isChanged && c.mayRepeat:
 		delete(c.costs, t.Name.Quoted())
-		fmt.Fprintf(c.Progress, "%s was not compared this time: %v\n", t.Name, err)
+	case isChanged:
+		c.addDifferences(fmt.Sprintf("the rows of %s cannot be compared: %v", t.Name, errors.Unwrap(err)))
 	case err != nil:
 		return err
 	case want != got:

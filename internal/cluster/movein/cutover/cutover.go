@@ -63,6 +63,8 @@ type cutover struct {
 	statements  int                      // of the state, when the definitions were read
 	listingCost time.Duration
 	printed     time.Time
+	isClosed    bool // the old server, by this switch or an earlier one
+	mayRepeat   bool // a table that changes during its comparison gets another one
 }
 
 // Switch compares the data while the applications write, and then moves the writes to the cluster.
@@ -70,7 +72,7 @@ func Switch(ctx context.Context, o Options) (Result, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	o.Name += " (switch)"
-	c := &cutover{Options: o, Result: Result{DryRun: o.DryRun, Differences: []string{}, Events: []string{}}, costs: map[string]time.Duration{}, printed: time.Now()}
+	c := &cutover{Options: o, Result: Result{DryRun: o.DryRun, Differences: []string{}, Events: []string{}}, costs: map[string]time.Duration{}, statements: -1, printed: time.Now()}
 	err := c.Check(ctx)
 	if err != nil {
 		return c.Result, err
@@ -93,7 +95,7 @@ func Switch(ctx context.Context, o Options) (Result, error) {
 // run has the three comparisons: before, in and after the pause.
 func (c *cutover) run(ctx context.Context) error {
 	const unchanged = "%w; nothing was switched"
-	if err := c.compareWhileWriting(ctx); err != nil {
+	if err := c.compareFirst(ctx); err != nil {
 		return fmt.Errorf(unchanged, err)
 	}
 	if c.Tables = len(c.tables); c.Options.DryRun {
@@ -105,13 +107,17 @@ func (c *cutover) run(ctx context.Context) error {
 		return err
 	})
 	switch {
-	case err != nil && c.Reopen == "":
+	case err != nil && !c.isClosed:
 		return fmt.Errorf(unchanged, err)
 	case err != nil:
 		return fmt.Errorf("%w; the old server no longer accepts writes, so repeat the switch on any node, or run on the old server: %s", err, c.Reopen)
 	}
 	c.Switched = true
-	hookError := c.OnSwitch()
+	hookError := c.copyEvents(ctx, true)
+	if hookError != nil {
+		hookError = fmt.Errorf("the switch is done, but some events are still disabled: %w; enable them with ALTER EVENT", hookError)
+	}
+	hookError = errors.Join(hookError, c.OnSwitch())
 	if err := c.compareRows(ctx, rest); err != nil {
 		return errors.Join(hookError, fmt.Errorf("the switch is done, but its last comparison has not ended: %w", err))
 	}
@@ -127,6 +133,7 @@ func (c *cutover) withTurn(ctx context.Context, use func(*follow.Turn) error) er
 	if err != nil {
 		return err
 	}
+	c.Reopen = t.Reopen
 	defer t.Release(ctx, nil) // a service finds an error of the log again
 	if err := c.catchUp(ctx, t); err != nil {
 		return err

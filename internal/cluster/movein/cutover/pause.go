@@ -32,12 +32,15 @@ func (c *cutover) pause(ctx context.Context, t *follow.Turn) ([]*compare.Table, 
 	limited, cancel := context.WithTimeoutCause(ctx, pauseLimit, errors.New("the pause has become too long"))
 	defer cancel()
 	last, rest, err := c.compareLocked(limited, t)
+	if err == nil { // an event that the cluster refuses must show while the way back is open
+		err = cmp.Or(c.copyEvents(limited, false), c.judge())
+	}
 	if err != nil {
 		return nil, cmp.Or(context.Cause(limited), err)
 	}
 	// Once the old server is closed, the way on is shorter than the way back.
 	ctx = context.WithoutCancel(ctx)
-	if err := c.closeOldServer(ctx); err != nil {
+	if err := c.closeOldServer(ctx, t); err != nil {
 		return nil, fmt.Errorf("end the writes of the old server: %w", err)
 	}
 	now, err := oldserver.ReadPosition(ctx, c.control)
@@ -47,7 +50,7 @@ func (c *cutover) pause(ctx context.Context, t *follow.Turn) ([]*compare.Table, 
 	if err != nil {
 		return nil, err
 	}
-	if err := cmp.Or(c.copySequences(ctx), c.copyEvents(ctx), c.judge()); err != nil {
+	if err := c.copySequences(ctx); err != nil {
 		return nil, err
 	}
 	if err := follow.End(ctx, c.Cluster); err != nil {
@@ -86,10 +89,7 @@ func (c *cutover) compareLocked(ctx context.Context, t *follow.Turn) (last oldse
 	c.Position = last.String()
 	begin := time.Now()
 	if t.Statements != c.statements || c.listingCost <= c.PauseBudget/2 {
-		if c.tables, err = compare.ReadTables(ctx, c.old); err != nil {
-			return last, nil, err
-		}
-		if err := c.compareDefinitions(ctx, t); err != nil {
+		if err := cmp.Or(c.readTables(ctx, t), c.compareDefinitions(ctx)); err != nil {
 			return last, nil, err
 		}
 	}
@@ -102,7 +102,7 @@ func (c *cutover) compareLocked(ctx context.Context, t *follow.Turn) (last oldse
 
 // closeOldServer makes each later write of the locked server fail. read_only alone stops no account with all privileges,
 // and only a locked account outlasts a restart. The server is locked again at the end.
-func (c *cutover) closeOldServer(ctx context.Context) error {
+func (c *cutover) closeOldServer(ctx context.Context, t *follow.Turn) error {
 	rows, err := c.control.Query(ctx, "SELECT @@event_scheduler", "SELECT user, host FROM mysql.global_priv WHERE CONCAT(user, '@', host) <> CURRENT_USER()"+
 		" AND JSON_EXTRACT(priv, '$.is_role') IS NULL AND IFNULL(JSON_EXTRACT(priv, '$.account_locked'), '') <> 'true' ORDER BY 1, 2")
 	if err != nil {
@@ -118,12 +118,19 @@ func (c *cutover) closeOldServer(ctx context.Context) error {
 			accounts = append(accounts, sqltext.QuoteText(row[0])+"@"+sqltext.QuoteText(row[1]))
 		}
 	}
-	statements := []string{"UNLOCK TABLES", "SET sql_log_bin = 0"}
-	if c.Reopen = reopen + ";"; len(accounts) > 0 {
+	statements := []string{"UNLOCK TABLES", fmt.Sprintf("SET sql_log_bin = 0, lock_wait_timeout = %.0f", pauseLimit.Seconds())}
+	if reopen += ";"; len(accounts) > 0 {
 		alter := "ALTER USER " + strings.Join(accounts, ", ") + " ACCOUNT "
 		statements = append(statements, alter+"LOCK")
-		c.Reopen += " SET tx_read_only = OFF, sql_log_bin = 0; " + alter + "UNLOCK;"
+		reopen += " SET tx_read_only = OFF, sql_log_bin = 0; " + alter + "UNLOCK;"
 	}
+	if !strings.Contains(c.Reopen, reopen) { // what an earlier switch has closed no longer shows here
+		c.Reopen = strings.TrimSpace(c.Reopen + " " + reopen)
+	}
+	if err := t.SetReopen(ctx, c.Reopen); err != nil {
+		return err
+	}
+	c.isClosed = true
 	fmt.Fprintln(c.Progress, "closing the old server; these statements would open it again:", c.Reopen)
 	// The writes that wait must end before the lock does, and a client may connect again before its account is locked.
 	for _, step := range [][]string{{closing}, statements} {
@@ -166,42 +173,6 @@ func (c *cutover) copySequences(ctx context.Context) error {
 		}
 		if err != nil {
 			return fmt.Errorf("set the sequence %s: %w", t.Name, err)
-		}
-	}
-	return nil
-}
-
-// copyEvents creates the events of the old server, which has stopped them.
-func (c *cutover) copyEvents(ctx context.Context) error {
-	events, err := c.control.Query(ctx, "SELECT db, name FROM mysql.event ORDER BY 1, 2")
-	if err != nil {
-		return fmt.Errorf("list the events of the old server: %w", err)
-	}
-	for _, event := range events {
-		name := sqltext.TableName{Database: event[0], Table: event[1]}
-		if dump.IsSystemDatabase(name.Database) {
-			continue
-		}
-		rows, err := c.control.Query(ctx, "SET character_set_results = binary", "SHOW CREATE EVENT "+name.Quoted(), "SET NAMES utf8mb4")
-		if err == nil {
-			mode, zone, text, charset, collation := rows[0][1], rows[0][2], rows[0][3], rows[0][4], rows[0][5]
-			err = c.Cluster.WithSession(ctx, func(conn *mariadb.Conn) error {
-				zone, err := oldserver.TranslateZone(ctx, c.control, conn, zone, time.Now())
-				if err != nil {
-					return err
-				}
-				return conn.Exec(ctx, "USE "+sqltext.QuoteName(name.Database),
-					fmt.Sprintf("SET sql_mode = '%s', time_zone = %s, character_set_client = %s, collation_connection = %s", mode, sqltext.QuoteText(zone), charset, collation),
-					strings.Replace(text, "CREATE", "CREATE OR REPLACE", 1))
-			})
-		}
-		switch {
-		case mariadb.Number(err) != 0:
-			c.addDifferences(fmt.Sprintf("the cluster refuses the event %s: %v", name, err))
-		case err != nil:
-			return fmt.Errorf("create the event %s: %w", name, err)
-		default:
-			c.Events = append(c.Events, name.String())
 		}
 	}
 	return nil

@@ -25,6 +25,6 @@ func (r Result) Print(out io.Writer, isComplete bool) {
 	}
 	fmt.Fprintf(out, "switched after a pause of %.1f s; the old server refuses writes, and the following has ended\n", r.Pause)
 	if len(r.Events) > 0 {
-		fmt.Fprintf(out, "WARNING: events that can run on this node only: %s; enable them on all nodes as in \"Scheduled events\" of the handbook\n", strings.Join(r.Events, ", "))
+		fmt.Fprintf(out, "WARNING: events that run only on this node, and only with event_scheduler=ON: %s; enable them on all nodes as in \"Scheduled events\" of the handbook\n", strings.Join(r.Events, ", "))
 	}
 }

@@ -35,6 +35,8 @@ type State struct {
 	Before string `json:"before"`
 	// Statements counts those that have run or were skipped.
 	Statements int `json:"statements"`
+	// Reopen undoes what a switch has begun to do to the old server, after its first comparison.
+	Reopen string `json:"reopen"`
 }
 
 // ErrNotFollowing is the error if the cluster has no position.

@@ -55,7 +55,7 @@ func (t *Turn) runStatement(ctx context.Context, e oldserver.Event) error {
 
 // refuse returns the error for a statement that the cluster cannot run.
 func (t *Turn) refuse(e oldserver.Event, cause error) error {
-	return stopError{fmt.Errorf("the cluster cannot run the statement that ends at %s: %w; read it with SHOW BINLOG EVENTS IN %s FROM %d LIMIT 5 on the old server, "+
+	return stopError{fmt.Errorf("the cluster cannot run the statement before %s: %w; read it with SHOW BINLOG EVENTS IN %s FROM %d LIMIT 5 on the old server, "+
 		"make its change in the cluster yourself, and run holdfast-cluster follow skip", e.End, cause, sqltext.QuoteText(t.Position.File), t.Position.Offset), true}
 }
 
@@ -136,7 +136,7 @@ func (t *Turn) readSetup(ctx context.Context, e oldserver.Event) (setup []string
 	defer old.Close()
 	const query = "SHOW GLOBAL VARIABLES LIKE 'character_set_collations'"
 	theirs, err := old.Values(ctx, query)
-	zone, zoneError := oldserver.TranslateZone(ctx, old, t.conn, cmp.Or(e.TimeZone, "SYSTEM"), e.Time)
+	zone, _, zoneError := oldserver.TranslateZone(ctx, old, t.conn, cmp.Or(e.TimeZone, "SYSTEM"), e.Time)
 	if err := cmp.Or(err, zoneError); err != nil {
 		return nil, "", fmt.Errorf("read the settings for a statement: %v", err) //nolint:errorlint // it is no refusal of the statement
 	}
@@ -153,7 +153,7 @@ func (t *Turn) readSetup(ctx context.Context, e oldserver.Event) (setup []string
 }
 
 // counter matches what differs between the nodes in the definition of a table.
-var counter = regexp.MustCompile(` AUTO_INCREMENT=\d+`)
+var counter = regexp.MustCompile(`(\n\) ENGINE=\w+) AUTO_INCREMENT=\d+`)
 
 // readFingerprint returns a hash of all that a statement can change so that it must not run again.
 func readFingerprint(ctx context.Context, conn *mariadb.Conn, s sqltext.Tokens, database string) (string, error) {
@@ -184,7 +184,7 @@ func readFingerprint(ctx context.Context, conn *mariadb.Conn, s sqltext.Tokens, 
 		if err != nil {
 			return "", err
 		}
-		fmt.Fprintln(hash, counter.ReplaceAllString(rows[0][1], ""))
+		fmt.Fprintln(hash, counter.ReplaceAllString(rows[0][1], "$1"))
 		if swaps && d.Detail != "SEQUENCE" {
 			if rows, err = conn.Query(ctx, "CHECKSUM TABLE "+name.Quoted()); err != nil {
 				return "", err

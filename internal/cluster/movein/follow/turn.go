@@ -31,13 +31,17 @@ type Turn struct {
 	maxPacket int
 
 	// The next commit has several transactions of the old server, because each commit waits for all nodes and their disks.
-	next     State    // after the whole transactions of the batch
-	batch    []string // their statements
-	open     []string // those of the transaction that has not ended yet
-	size     int      // of both
-	isLarge  bool     // the server has a part of the open transaction, and nothing else
-	isInside bool     // the open transaction has begun
+	next       State    // after the whole transactions of the batch
+	batch      []string // their statements
+	open       []string // those of the transaction that has not ended yet
+	size       int      // of both
+	isLarge    bool     // the server has a part of the open transaction, and nothing else
+	isInside   bool     // the open transaction has begun
+	isSkipping bool     // it is the one that the operator has skipped
 }
+
+// accessTables have accounts, privileges and routines. Other rows of the database mysql are skipped.
+var accessTables = []string{"global_priv", "db", "tables_priv", "columns_priv", "procs_priv", "roles_mapping", "proc"}
 
 // The limits of a batch.
 const (
@@ -80,6 +84,13 @@ func (t *Turn) Release(ctx context.Context, cause error) {
 		next.Error, next.IsStopped, next.IsAtStatement = cause.Error(), isStop, stop.isStatement
 	}
 	_ = withSession(ctx, t.Cluster, func(conn *mariadb.Conn) error { return t.commit(ctx, conn, next) })
+}
+
+// SetReopen stores [State.Reopen].
+func (t *Turn) SetReopen(ctx context.Context, statements string) error {
+	next := t.State
+	next.Reopen = statements
+	return t.commit(ctx, t.conn, next)
 }
 
 // stopError is an error that each further attempt would have, too.
@@ -145,6 +156,11 @@ func (t *Turn) Apply(ctx context.Context, until *oldserver.Position) error {
 func (t *Turn) add(ctx context.Context, e oldserver.Event) error {
 	switch e.Kind {
 	case oldserver.Rows, oldserver.Savepoint:
+		if e.Table.Database == "mysql" && slices.Contains(accessTables, e.Table.Table) {
+			if t.isSkipping = t.next.Skips; !t.isSkipping {
+				return cmp.Or(t.flush(ctx), t.refuse(e, fmt.Errorf("it changes the rows of %s, which Galera does not replicate", e.Table)))
+			}
+		}
 		// The row of a sequence would bring back its cache. The switch sets the values.
 		if t.isInside = true; dump.IsSystemDatabase(e.Table.Database) || t.sequences[e.Table] {
 			return nil
@@ -174,7 +190,10 @@ func (t *Turn) add(ctx context.Context, e oldserver.Event) error {
 	case oldserver.Commit:
 	}
 	t.batch, t.open, t.isInside = append(t.batch, t.open...), nil, false
-	t.advance(e)
+	if t.advance(e); t.isSkipping {
+		t.isSkipping, t.next.Skips = false, false
+		t.next.Statements++
+	}
 	if t.isLarge || t.size > batchSize {
 		return t.flush(ctx)
 	}

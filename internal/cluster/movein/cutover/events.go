@@ -1,0 +1,63 @@
+package cutover
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"holdfast/internal/cluster/movein/dump"
+	"holdfast/internal/cluster/movein/oldserver"
+	"holdfast/internal/mariadb"
+	"holdfast/internal/sqltext"
+)
+
+var errSeasons = errors.New("it has the time zone of the old server's system, which has summer time and is not that of this node; " +
+	"give the nodes that zone, or create the event again after SET time_zone")
+
+// copyEvents creates the events of the old server. Until the following has ended they must be disabled, or they could run
+// on both servers.
+func (c *cutover) copyEvents(ctx context.Context, mayRun bool) error {
+	events, err := c.control.Query(ctx, "SELECT db, name FROM mysql.event ORDER BY 1, 2")
+	if err != nil {
+		return fmt.Errorf("list the events of the old server: %w", err)
+	}
+	for _, event := range events {
+		name := sqltext.TableName{Database: event[0], Table: event[1]}
+		if dump.IsSystemDatabase(name.Database) {
+			continue
+		}
+		switch err := c.Cluster.WithSession(ctx, func(conn *mariadb.Conn) error { return c.copyEvent(ctx, conn, name, mayRun) }); {
+		case mariadb.Number(err) != 0, errors.Is(err, errSeasons):
+			c.addDifferences(fmt.Sprintf("the cluster cannot have the event %s: %v", name, err))
+		case err != nil:
+			return fmt.Errorf("create the event %s: %w", name, err)
+		case mayRun:
+			c.Events = append(c.Events, name.String())
+		}
+	}
+	return nil
+}
+
+// copyEvent creates one event through a session of the cluster.
+func (c *cutover) copyEvent(ctx context.Context, conn *mariadb.Conn, name sqltext.TableName, mayRun bool) error {
+	rows, err := c.control.Query(ctx, "SET character_set_results = binary", "SHOW CREATE EVENT "+name.Quoted(), "SET NAMES utf8mb4")
+	if err != nil {
+		return err
+	}
+	mode, text, charset, collation := rows[0][1], rows[0][3], rows[0][4], rows[0][5]
+	zone, isExact, err := oldserver.TranslateZone(ctx, c.control, conn, rows[0][2], time.Now())
+	if err != nil {
+		return err
+	} else if !isExact {
+		return errSeasons
+	}
+	s := sqltext.Split(text, mode)
+	if at := s.Index("PRESERVE ENABLE"); !mayRun && at >= 0 && at < s.Index("DO") {
+		s[at+1].Text = "DISABLE"
+	}
+	return conn.Exec(ctx, "USE "+sqltext.QuoteName(name.Database),
+		fmt.Sprintf("SET sql_mode = '%s', time_zone = %s, character_set_client = %s, collation_connection = %s", mode, sqltext.QuoteText(zone), charset, collation),
+		strings.Replace(s.String(), "CREATE", "CREATE OR REPLACE", 1))
+}
