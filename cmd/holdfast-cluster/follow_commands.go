@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"os/exec"
 	"slices"
 	"time"
 
@@ -14,6 +13,7 @@ import (
 	"holdfast/internal/cluster/movein/cutover"
 	"holdfast/internal/cluster/movein/follow"
 	"holdfast/internal/mariadb"
+	"holdfast/internal/program"
 )
 
 // exitAfterSwitch is the exit status of a switch that is done, but has had an error afterwards.
@@ -138,9 +138,8 @@ done, but COMMAND or the last comparison has failed.`,
 			if fmt.Fprintln(o.Progress, "the applications can now use the cluster"); then == "" {
 				return nil
 			}
-			command := exec.CommandContext(context.WithoutCancel(c.Context()), "sh", "-c", then) //nolint:gosec // the operator's own
-			command.Stdout, command.Stderr = o.Progress, o.Progress
-			if err := command.Run(); err != nil {
+			command := program.Program{Command: []string{"sh", "-c", then}, Stdout: o.Progress, Stderr: o.Progress}
+			if _, err := command.Run(context.WithoutCancel(c.Context())); err != nil {
 				return fmt.Errorf("the switch is done, but the command of --then has failed: %w; point the applications to the floating IP", err)
 			}
 			return nil

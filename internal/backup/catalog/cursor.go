@@ -10,11 +10,11 @@ import (
 	"holdfast/internal/gtid"
 )
 
-// GTID and Position name the transactions of backups and archives.
-type (
-	GTID     = gtid.GTID
-	Position = gtid.Position
-)
+// GTID names a transaction of a backup or an archive.
+type GTID = gtid.GTID
+
+// Position is a GTID's number with Galera's seqno.
+type Position = gtid.Position
 
 // parsePosition reads the value of a tag; "" is the zero Position.
 func parsePosition(text string) (p Position, err error) {

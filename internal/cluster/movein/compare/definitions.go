@@ -56,7 +56,7 @@ func hash(column string) string {
 const privilege = "CONCAT(REPLACE(privilege_type, 'REPLICATION CLIENT', 'BINLOG MONITOR'), ':'), IF(is_grantable = 'YES', 'grantable', NULL)"
 
 // sources are the queries for definitions: the kind, the database, the name, the parts of the detail, the table, and a condition.
-var sources = [][6]string{
+var sources = [][6]string{ //nolint:gochecknoglobals // constant
 	{"database", "schema_name", "schema_name", "default_collation_name", "information_schema.schemata"},
 	{"table", "table_schema", "table_name", "table_type", "information_schema.tables"},
 	{"column of", "table_schema", "table_name", "ordinal_position, column_name, column_type, is_nullable, collation_name, column_default, generation_expression," +

@@ -19,7 +19,7 @@ import (
 )
 
 // beginSnapshot has a savepoint at which a session forgets its tables. ALTER TABLE would wait for it, or end it.
-var beginSnapshot = []string{oldserver.BeginSnapshot, "SAVEPOINT begun"}
+var beginSnapshot = []string{oldserver.BeginSnapshot, "SAVEPOINT begun"} //nolint:gochecknoglobals // constant
 
 // compareFirst compares everything before the pause, unless an earlier switch has done so, and has left the old server
 // closed: the applications then wait.
