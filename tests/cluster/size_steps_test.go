@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"holdfast/internal/backup/disk"
 	"holdfast/tests/lab"
 )
 
@@ -175,5 +176,6 @@ func (r sizeRun) measureClusterRestore(t *testing.T) sizeFigures {
 	r.waitCalm(t, vip)
 	figures := sizeFigures{Result: formatSeconds(served) + " until clients commit, " + formatSeconds(time.Since(begin)) + " in all"}
 	r.checkData(t, want, lab.NodeNames()...)
+	r.run(t, backupMaker, "sh", "-c", "rm -r /var/lib/mysql/"+disk.RestoreDirectory+"/before-*") // or status warns of a full disk
 	return figures
 }
