@@ -96,7 +96,7 @@ func testFollowing(t *testing.T, f *fixture) {
 	}
 
 	f.killServer(t, holder)
-	shell(old.Name, oldServer+`"ALTER TABLE orders ADD state INT DEFAULT 1; CREATE USER late IDENTIFIED BY 'a'"`)
+	shell(old.Name, oldServer+`"SET NAMES utf8mb4 COLLATE utf8mb4_unicode_ci; ALTER TABLE orders ADD state INT DEFAULT 1; CREATE USER late IDENTIFIED BY 'a'"`)
 	f.waitFollowing(t, others[0], func(followStatus) bool { return true })
 	f.waitHealthy(t, others[0])
 	f.waitSynced(t)

@@ -76,7 +76,9 @@ func (e *Event) readVariables(c *cursor) (isPhase bool) {
 				e.SQLMode += "NO_BACKSLASH_ESCAPES"
 			}
 		case charsetVariable:
-			set("character_set_client = %d, collation_connection = %d, collation_server = %d", c.number(2), c.number(2), c.number(2))
+			// The log names the character set by a collation, and the server takes only the number of its default one.
+			set("character_set_client = (SELECT CHARACTER_SET_NAME FROM information_schema.COLLATION_CHARACTER_SET_APPLICABILITY WHERE ID = %d), "+
+				"collation_connection = %d, collation_server = %d", c.number(2), c.number(2), c.number(2))
 		case zoneVariable:
 			e.TimeZone = c.text()
 		case localeVariable:
