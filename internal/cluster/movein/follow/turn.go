@@ -41,7 +41,7 @@ type Turn struct {
 }
 
 // accessTables have accounts, privileges and routines. Other rows of the database mysql are skipped.
-var accessTables = []string{"global_priv", "db", "tables_priv", "columns_priv", "procs_priv", "roles_mapping", "proc"}
+var accessTables = []string{"global_priv", "db", "tables_priv", "columns_priv", "procs_priv", "roles_mapping", "proc"} //nolint:gochecknoglobals // constant
 
 // The limits of a batch.
 const (
