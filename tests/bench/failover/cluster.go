@@ -37,6 +37,16 @@ type cluster struct {
 // undoFile returns the path at which chaos saves how to undo the injected fault.
 func (c *cluster) undoFile() string { return string(c.results) + "/undo.json" }
 
+// installPatientClient is a shell script that replaces the client mysql, which only Debian's galera agent uses. That agent
+// fails a promotion if the server is not primary as soon as it answers. MariaDB is non-primary until the end of an IST, so
+// under load a server might never rejoin. With this client, a promotion waits; monitors do not.
+const installPatientClient = `cat >/usr/local/bin/mysql <<'END'
+#!/bin/sh
+while [ "$OCF_RESKEY_CRM_meta_name" = promote ] && mariadb -Ne "SHOW STATUS LIKE 'wsrep_cluster_status'" | grep -q non-Primary; do sleep 0.2; done
+exec mariadb "$@"
+END
+chmod 755 /usr/local/bin/mysql`
+
 // start creates a cluster with new nodes. It replaces one that runs.
 func (c *cluster) start(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, startTimeout)
@@ -53,6 +63,11 @@ func (c *cluster) start(ctx context.Context) error {
 	}
 	if err := l.CreateCluster(ctx, nil, c.progress); err != nil {
 		return err
+	}
+	for _, node := range lab.NodeNames() {
+		if _, err := l.Exec(ctx, node, "sh", "-ec", installPatientClient); err != nil {
+			return err
+		}
 	}
 	c.variant = lab.Holdfast
 	return l.CreateChaosUser(ctx, chaosPassword)

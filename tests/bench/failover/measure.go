@@ -87,7 +87,8 @@ func (c *cluster) repairAndVerify(ctx context.Context, v lab.Variant, f *result.
 	return nil
 }
 
-// inject runs chaos with the fault, which also writes its results to dir.
+// inject runs chaos with the fault, which also writes its results to dir. Without its application clients, a node
+// catches up sooner.
 func (c *cluster) inject(ctx context.Context, r repetition, dir string) (result.Run, error) {
 	if err := c.prioritizeNodes(ctx); err != nil {
 		return result.Run{}, err
@@ -96,7 +97,7 @@ func (c *cluster) inject(ctx context.Context, r repetition, dir string) (result.
 		return result.Run{}, context.Cause(ctx)
 	}
 	return c.runChaos(ctx, "run", r.fault, "--address", clientAddress(r.variant), "--target", "lab", "--labctl", labctlProgram+" --state "+c.lab.State(),
-		"--undo-file", c.undoFile(), "--limit", noRecovery.String(), "--heal", "2m", "--verify-wait", "1m", "--out", dir)
+		"--inserts-only", "--undo-file", c.undoFile(), "--limit", noRecovery.String(), "--heal", "2m", "--verify-wait", "1m", "--out", dir)
 }
 
 // runChaos runs a command of chaos in the network of the lab. It returns an error unless chaos has
