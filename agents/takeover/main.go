@@ -37,7 +37,7 @@ func run() error {
 	s := newService(pacemaker.New())
 	go receiveViews(listeners[0], s.views, s.sessions.check)
 	go s.sessions.run(ctx)
-	go keepReplicasRight(ctx, s.sessions)
+	go checkLogsForReplicas(ctx, s.sessions)
 	var links sync.WaitGroup
 	links.Go(func() { s.links.run(ctx) })
 	go watchCorosync(ctx, s.silences)

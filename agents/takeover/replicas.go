@@ -16,8 +16,8 @@ const (
 	replicaTimeout = time.Minute
 )
 
-// keepReplicasRight keeps the binary logs safe for the replicas of the floating IP, until ctx ends.
-func keepReplicasRight(ctx context.Context, sessions *sessionKeeper) {
+// checkLogsForReplicas keeps the binary logs safe for the replicas of the floating IP, until ctx ends.
+func checkLogsForReplicas(ctx context.Context, sessions *sessionKeeper) {
 	var keeper replicas.Keeper
 	var problem, repair lastMessage
 	for wait := tick; ; {

@@ -32,7 +32,7 @@ func takeOver(t testing.TB, path string) (History, archive.Store) {
 		t.Fatal(err)
 	}
 	store := archive.In(t.TempDir())
-	if err := keepLog(l, store); err != nil {
+	if err := storeLog(l, store); err != nil {
 		t.Fatal(err)
 	}
 	return h, store
@@ -64,7 +64,7 @@ func TestKeptRecordsReplaceTheJournal(t *testing.T) {
 			t.Errorf("%s: %s", name, diff)
 		}
 	}
-	if err := keepLog(h.log, store); err != nil || len(keptParts(store)) != len(parts) {
+	if err := storeLog(h.log, store); err != nil || len(keptParts(store)) != len(parts) {
 		t.Errorf("the same journal again: %v; %d parts, before %d", err, len(keptParts(store)), len(parts))
 	}
 	older, problems := withoutJournal().WithOlder(store, time.Time{}, journaltest.End())

@@ -21,7 +21,7 @@ func KeepJournal(ctx context.Context, store archive.Store, started time.Time) er
 	if since.Before(started) { // otherwise the clock was set back
 		l, err := journal.ReadBetween(ctx, since, started)
 		if err == nil {
-			err = keepLog(l, store)
+			err = storeLog(l, store)
 		}
 		if err != nil {
 			return fmt.Errorf("take the records over from the journal: %w", err)
@@ -30,8 +30,8 @@ func KeepJournal(ctx context.Context, store archive.Store, started time.Time) er
 	return store.SetJournalReadUntil(started)
 }
 
-// keepLog stores the records and the covered times of runs that have ended, unless the store has them.
-func keepLog(l *journal.Log, store archive.Store) error {
+// storeLog stores the records and the covered times of runs that have ended, unless the store has them.
+func storeLog(l *journal.Log, store archive.Store) error {
 	h, err := newHistory(l, time.Time{})
 	if err != nil || len(h.runs) == 0 {
 		return err

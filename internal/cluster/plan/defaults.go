@@ -22,7 +22,7 @@ func withoutReplacedDefaults(template string, o *state.Observation) string {
 		return optionLine.ReplaceAllStringFunc(part, func(line string) string {
 			name, _, _ := strings.Cut(line, "=")
 			name = strings.ReplaceAll(strings.TrimSpace(name), "-", "_")
-			if slices.ContainsFunc(spellings(name), o.EarlierOptions().Has) || name == expiry && keepsDebiansExpiry(o) {
+			if slices.ContainsFunc(spellings(name), o.EarlierOptions().Has) || name == expiry && usesDebiansExpiry(o) {
 				return "# " + name + ": set in another file"
 			}
 			return line
@@ -32,9 +32,9 @@ func withoutReplacedDefaults(template string, o *state.Observation) string {
 
 const expiry = "binlog_expire_logs_seconds"
 
-// keepsDebiansExpiry reports whether the operator has had binary logs without an expiry before this node had the
+// usesDebiansExpiry reports whether the operator has had binary logs without an expiry before this node had the
 // default, which would delete some of them.
-func keepsDebiansExpiry(o *state.Observation) bool {
+func usesDebiansExpiry(o *state.Observation) bool {
 	return !o.OwnOptions().Has(expiry) && o.OperatorOptions().Has("log_bin") && !slices.ContainsFunc(spellings(expiry), o.OperatorOptions().Has)
 }
 
