@@ -25,7 +25,7 @@ const (
 	cibTimeout = time.Second
 	// answerTimeout is the time in which a machine with the address answers.
 	answerTimeout = 300 * time.Millisecond
-	// replicasTimeout limits up to three small commits.
+	// replicasTimeout limits up to two small commits.
 	replicasTimeout = 250 * time.Millisecond
 	// silenceLimit is how long a lost holder that does not follow the rules must not answer before it counts as gone.
 	silenceLimit = 5 * time.Second
@@ -106,7 +106,7 @@ func (a *agent) admit(ctx context.Context, req *ocf.Request, s settings, now *si
 			return err
 		}
 	}
-	if isWriter && lag == nil {
+	if isWriter {
 		a.admitReplicas(ctx, req)
 	}
 	defer a.admission.Lock(ctx)()

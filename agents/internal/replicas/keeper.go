@@ -55,7 +55,7 @@ func (k *Keeper) check(ctx context.Context, s *session, isHolder bool) (Result, 
 		return Result{}, err
 	}
 	var result Result
-	// The agent writes no mark for a server that lags.
+	// The agent has little time for the mark of a new holder, and may have failed.
 	if err := s.writeMarks(ctx, isHolder && !k.wasHolder); err != nil {
 		return result, err
 	}

@@ -3,6 +3,7 @@
 package replicas
 
 import (
+	"context"
 	"strings"
 	"testing"
 	"time"
@@ -57,6 +58,19 @@ func (n *node) localNumber(t *testing.T) uint64 {
 	return g.Seqno
 }
 
+// holdMarks makes the node lag from the next mark on, until release. Galera does not abort a transaction that it does not know.
+func (n *node) holdMarks(t *testing.T) (release func()) {
+	t.Helper()
+	s, err := open(t.Context(), n.Directory+"/socket")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := s.Exec(t.Context(), "SET wsrep_on=OFF", "BEGIN", "DO (SELECT MAX(local_mark) FROM "+gtid.Table+" FOR UPDATE)"); err != nil {
+		t.Fatal(err)
+	}
+	return func() { s.Close() }
+}
+
 func TestKeepers(t *testing.T) {
 	first := &node{Server: mariadbtest.Start(t, mariadbtest.StrictMode)}
 	second := &node{Server: first.StartPeer(t, 1, mariadbtest.StrictMode)}
@@ -83,8 +97,23 @@ func TestKeepers(t *testing.T) {
 		t.Errorf("the mark %d does not follow the local statement %d", first.localNumber(t), local)
 	}
 
+	// The new holder applies nothing, so it has not seen the last marks, and a replicated write would wait.
+	release := second.holdMarks(t)
+	for range 3 {
+		first.Query(t, "DROP TRIGGER IF EXISTS app.nosuch")
+		if _, err := first.keeper.Check(t.Context(), first.Directory+"/socket", true); err != nil {
+			t.Fatal(err)
+		}
+	}
 	first.Query(t, "DROP TRIGGER IF EXISTS app.nosuch")
-	if err := Admit(t.Context(), second.Directory+"/socket"); err != nil || second.localNumber(t) <= first.localNumber(t) {
+	const query = "SELECT MAX(local_mark) FROM " + gtid.Table
+	if first.Query(t, query) == second.Query(t, query) {
+		t.Fatal("the new holder does not lag")
+	}
+	limited, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+	defer cancel()
+	err := Admit(limited, second.Directory+"/socket")
+	if release(); err != nil || second.localNumber(t) <= first.localNumber(t) {
 		t.Errorf("the new holder is at %d, and the last one at %d: %v", second.localNumber(t), first.localNumber(t), err)
 	}
 	first.Query(t, write)

@@ -10,8 +10,8 @@ import (
 	"holdfast/internal/gtid"
 )
 
-// Admit prepares the logs for the replicas of the last holder. Call it when the server has caught up, before it gets the
-// floating IP.
+// Admit prepares the logs for the replicas of the last holder. Call it before the node gets the floating IP. The server need
+// not have caught up.
 func Admit(ctx context.Context, socket string) error {
 	s, err := open(ctx, socket)
 	if err != nil {
@@ -24,8 +24,8 @@ func Admit(ctx context.Context, socket string) error {
 	return ignoreHarmless(s.writeMarks(ctx, true))
 }
 
-// writeMarks writes the marks that the logs lack. With isNewHolder, they also cover what the last holder has logged only
-// for itself.
+// writeMarks writes the marks that the logs lack. A new holder passes what the last one has logged only for itself. It tells
+// the other nodes at the next call, because a replicated write would wait for a server that lags.
 func (s *session) writeMarks(ctx context.Context, isNewHolder bool) error {
 	// A server that bootstraps forgets the numbers of failed statements, and the others do not.
 	if s.values["Binlog_commits"] == "0" {
@@ -37,11 +37,12 @@ func (s *session) writeMarks(ctx context.Context, isNewHolder bool) error {
 		return nil
 	}
 	last, err := s.lastNumber(ctx, s.localDomain)
-	if err != nil {
-		return err
-	}
-	mark, err := s.localMark(ctx)
-	if err == nil && (isNewHolder || last > mark) {
+	mark, markErr := s.localMark(ctx)
+	switch err = cmp.Or(err, markErr); {
+	case err != nil:
+	case isNewHolder:
+		mark = gtid.TakeoverMark(max(last, mark), time.Now())
+	case last > mark:
 		err = s.Exec(ctx, fmt.Sprintf("UPDATE %s SET local_mark = GREATEST(local_mark + %d, %d) WHERE epoch = 0", gtid.Table, gtid.MarkStep, gtid.NextMark(last, time.Now())))
 		if err == nil {
 			mark, err = s.localMark(ctx)
@@ -53,8 +54,8 @@ func (s *session) writeMarks(ctx context.Context, isNewHolder bool) error {
 	return s.logLocally(ctx, mark)
 }
 
-// logLocally logs a statement without an effect. The server ignores gtid_seq_no in a replicated write, and wsrep_mode refuses
-// most other ones.
+// logLocally logs a statement without an effect, unless the logs have passed its number. The server ignores gtid_seq_no in a
+// replicated write, and wsrep_mode refuses most other ones.
 //
 // It needs a session of its own. If a session of MariaDB 11.8 first logs with wsrep_on=OFF, its later write-sets have checksums
 // (binlog_setup_cache_mngr in log.cc). The other nodes cannot apply these, and leave the cluster.
@@ -64,7 +65,14 @@ func (s *session) logLocally(ctx context.Context, number uint64) error {
 		return err
 	}
 	defer conn.Close()
-	return conn.Exec(ctx, fmt.Sprint("SET SESSION wsrep_on=OFF, gtid_seq_no=", number), "DROP TRIGGER IF EXISTS mysql.holdfast_mark")
+	// The agent and the service can be here at the same time, and the server judges a replica by the mark that it has logged last.
+	if err := conn.Exec(ctx, "SET SESSION wsrep_on=OFF", "DO GET_LOCK('holdfast_mark', 60)"); err != nil {
+		return err
+	}
+	if last, err := s.lastNumber(ctx, s.localDomain); err != nil || last >= number {
+		return err
+	}
+	return conn.Exec(ctx, fmt.Sprint("SET SESSION gtid_seq_no=", number), "DROP TRIGGER IF EXISTS mysql.holdfast_mark")
 }
 
 // localMark returns the number that all nodes are to log in their local domain.
