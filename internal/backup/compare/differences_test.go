@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"holdfast/internal/mariadb"
 	"holdfast/tests/mariadbtest"
 )
 
@@ -213,9 +214,9 @@ func TestDamagedTables(t *testing.T) {
 // TestLostConnectionIsAnError makes sure that the end of a server is not reported as damaged tables.
 func TestLostConnectionIsAnError(t *testing.T) {
 	s := mariadbtest.Start(t)
-	statement := func(o object) string { return o.name }
+	run := func(conn *mariadb.Conn, o object) (reading, error) { return reading{}, conn.Exec(t.Context(), o.name) }
 	objects := []object{{name: "SELECT 1, 2"}, {name: "KILL CONNECTION_ID()"}, {name: "SELECT 3, 4"}}
-	if got, err := readEach(t.Context(), clientOf(s), objects, statement, func([]string) reading { return reading{} }); err == nil {
+	if got, err := readAll(t.Context(), clientOf(s), objects, run); err == nil {
 		t.Errorf("got %v, want an error", got)
 	}
 	ended, cancel := context.WithCancel(t.Context())

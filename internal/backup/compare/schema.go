@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"holdfast/internal/backup/server"
+	"holdfast/internal/mariadb"
 	"holdfast/internal/sqltext"
 )
 
@@ -45,9 +46,13 @@ func readDefinitions(ctx context.Context, c server.Client) (Summary, []table, er
 			statements[t.object] = "SHOW CREATE SEQUENCE "
 		}
 	}
-	definitions, err := readEach(ctx, c, objects,
-		func(o object) string { return statements[o] + o.quoted() },
-		func(fields []string) reading { return reading{digest: digest(withoutLocalOptions(fields[1]))} })
+	definitions, err := readAll(ctx, c, objects, func(conn *mariadb.Conn, o object) (reading, error) {
+		rows, err := conn.Query(ctx, statements[o]+o.quoted())
+		if err != nil {
+			return reading{}, err
+		}
+		return reading{digest: digest(withoutLocalOptions(rows[0][1]))}, nil
+	})
 	if err != nil {
 		return Summary{}, nil, fmt.Errorf("read the definitions of the tables: %w", err)
 	}

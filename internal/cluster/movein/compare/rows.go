@@ -3,11 +3,10 @@ package compare
 import (
 	"context"
 	"fmt"
-	"regexp"
-	"strings"
 
 	"holdfast/internal/cluster/movein/dump"
 	"holdfast/internal/mariadb"
+	"holdfast/internal/rowsum"
 	"holdfast/internal/sqltext"
 )
 
@@ -17,7 +16,7 @@ type Table struct {
 	HasSnapshot bool // of InnoDB
 	IsSequence  bool
 	hasHistory  bool
-	values      []string // an expression for each stored column
+	columns     []rowsum.Column
 }
 
 // ReadTables lists the tables and sequences outside of the system databases.
@@ -26,7 +25,7 @@ func ReadTables(ctx context.Context, conn *mariadb.Conn) ([]*Table, error) {
 	rows, err := conn.Query(ctx, "SELECT table_schema, table_name, table_type, engine FROM information_schema.tables"+condition+
 		" AND table_type IN ('BASE TABLE', 'SYSTEM VERSIONED', 'SEQUENCE') ORDER BY 1, 2",
 		"SELECT table_schema, table_name, column_name, data_type, extra FROM information_schema.columns"+condition+
-			" AND extra NOT LIKE '%VIRTUAL%' AND IFNULL(generation_expression, '') NOT IN ('ROW START', 'ROW END') ORDER BY ordinal_position")
+			" AND "+rowsum.IsStored+" ORDER BY ordinal_position")
 	if err != nil {
 		return nil, fmt.Errorf("list the tables: %w", err)
 	}
@@ -39,43 +38,22 @@ func ReadTables(ctx context.Context, conn *mariadb.Conn) ([]*Table, error) {
 			byName[name] = &Table{Name: name, HasSnapshot: row[3] == "InnoDB", IsSequence: row[2] == "SEQUENCE", hasHistory: row[2] == "SYSTEM VERSIONED"}
 			tables = append(tables, byName[name])
 		case byName[name] != nil:
-			byName[name].values = append(byName[name].values, expression(row[2], row[3]))
+			byName[name].columns = append(byName[name].columns, rowsum.Column{Name: row[2], Type: row[3]})
 		}
 	}
 	return tables, nil
 }
 
-var largeType = regexp.MustCompile(`blob|text|geometry|point$|linestring|polygon`)
-
-// expression returns a text that differs for different values of a column. QUOTE tells NULL from all texts, and shows where
-// a value ends. Large values are hashed first, because the server builds no text above max_allowed_packet.
-func expression(column, dataType string) string {
-	format := "CAST(CONCAT(%s) AS BINARY)"
-	switch {
-	case dataType == "float", dataType == "double": // the text of a FLOAT has only six digits
-		format = "CAST(%s AS DOUBLE)"
-	case dataType == "enum", dataType == "set", dataType == "bit":
-		format = "CAST(%s AS UNSIGNED)"
-	case largeType.MatchString(dataType):
-		format = "MD5(%s)"
+// Sum reads the rows of a table. The hashes include its history.
+func (t *Table) Sum(ctx context.Context, conn *mariadb.Conn) (rowsum.Sum, error) {
+	sum, err := rowsum.Read(ctx, conn, t.Name.Quoted(), t.columns)
+	if err == nil && t.hasHistory {
+		var all rowsum.Sum
+		all, err = rowsum.Read(ctx, conn, t.Name.Quoted()+" FOR SYSTEM_TIME ALL", t.columns)
+		sum.Hashes += fmt.Sprint(all)
 	}
-	return "QUOTE(" + fmt.Sprintf(format, sqltext.QuoteName(column)) + ")"
-}
-
-// Sum is the number of some rows, and the sum of their hashes. A sum needs no order, and two equal rows do not cancel
-// each other out.
-type Sum struct{ Rows, Hashes string }
-
-// Sum reads the rows of a table. The hashes include its history, but not the times, which a cascade takes from the clock.
-func (t *Table) Sum(ctx context.Context, conn *mariadb.Conn) (Sum, error) {
-	query := "SELECT COUNT(*), SUM(CAST(CONV(LEFT(MD5(CONCAT_WS(',', '', " + strings.Join(t.values, ", ") + ")), 16), 16, 10) AS UNSIGNED)) FROM " + t.Name.Quoted()
-	queries := []string{query}
-	if t.hasHistory {
-		queries = append(queries, query+" FOR SYSTEM_TIME ALL")
-	}
-	rows, err := conn.Query(ctx, queries...)
 	if err != nil {
-		return Sum{}, fmt.Errorf("read the rows of %s: %w", t.Name, err)
+		return rowsum.Sum{}, fmt.Errorf("read the rows of %s: %w", t.Name, err)
 	}
-	return Sum{rows[0][0], fmt.Sprint(rows)}, nil
+	return sum, nil
 }

@@ -15,6 +15,7 @@ import (
 	"holdfast/internal/cluster/movein/follow"
 	"holdfast/internal/cluster/movein/oldserver"
 	"holdfast/internal/mariadb"
+	"holdfast/internal/rowsum"
 	"holdfast/internal/sqltext"
 )
 
@@ -46,7 +47,7 @@ func (c *cutover) isUncompared(t *compare.Table) bool {
 
 // compareWhileWriting compares the definitions, and the rows that are not compared yet, in two snapshots of the same position. The cluster follows on meanwhile.
 func (c *cutover) compareWhileWriting(ctx context.Context) error {
-	var sums map[*compare.Table]compare.Sum
+	var sums map[*compare.Table]rowsum.Sum
 	err := c.withTurn(ctx, func(t *follow.Turn) (err error) {
 		if err := c.readTables(ctx, t); err != nil {
 			return err
@@ -89,12 +90,12 @@ func (c *cutover) readTables(ctx context.Context, t *follow.Turn) (err error) {
 }
 
 // beginOldSnapshot begins the snapshot of the old server, and reads the tables that have none. Their writers wait meanwhile.
-func (c *cutover) beginOldSnapshot(ctx context.Context) (map[*compare.Table]compare.Sum, error) {
-	sums := map[*compare.Table]compare.Sum{}
+func (c *cutover) beginOldSnapshot(ctx context.Context) (map[*compare.Table]rowsum.Sum, error) {
+	sums := map[*compare.Table]rowsum.Sum{}
 	var names []sqltext.TableName
 	for _, t := range c.tables {
 		if c.isUncompared(t) && !t.HasSnapshot {
-			sums[t], names = compare.Sum{}, append(names, t.Name)
+			sums[t], names = rowsum.Sum{}, append(names, t.Name)
 		}
 	}
 	err := c.control.Exec(ctx, oldserver.LockStatements(names)...)
@@ -141,7 +142,7 @@ func (c *cutover) compareRows(ctx context.Context, tables []*compare.Table) erro
 	for i, t := range tables {
 		c.report("compared %d of %d tables; next is %s", i, len(tables), t.Name)
 		begin := time.Now()
-		want, got, err := onBoth(c, func(conn *mariadb.Conn) (compare.Sum, error) {
+		want, got, err := onBoth(c, func(conn *mariadb.Conn) (rowsum.Sum, error) {
 			sum, err := t.Sum(ctx, conn)
 			return sum, cmp.Or(conn.Exec(ctx, "ROLLBACK TO SAVEPOINT begun"), err)
 		})
@@ -154,7 +155,7 @@ func (c *cutover) compareRows(ctx context.Context, tables []*compare.Table) erro
 }
 
 // judgeRows notes a difference between the rows of a table.
-func (c *cutover) judgeRows(t *compare.Table, want, got compare.Sum, err error) error {
+func (c *cutover) judgeRows(t *compare.Table, want, got rowsum.Sum, err error) error {
 	const noSuchColumn, noSuchTable, isRebuilt = 1054, 1146, 1412
 	// Either the definitions differ, or a statement has changed the table since the snapshot.
 	switch isChanged := slices.Contains([]int{noSuchColumn, noSuchTable, isRebuilt}, mariadb.Number(err)); {
