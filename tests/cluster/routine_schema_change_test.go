@@ -20,7 +20,13 @@ const schemaGuide = "schema-changes.md"
 // recipe returns a block of the guide as a command outside the nodes.
 func (f *fixture) recipe(t *testing.T, part string) *exec.Cmd {
 	t.Helper()
-	cmd := f.Client(t.Context(), "bash", "-ec", findCommands(t, schemaGuide, part))
+	return f.asShop(t, findCommands(t, schemaGuide, part))
+}
+
+// asShop returns commands that run outside the nodes, beside the option file of the guide.
+func (f *fixture) asShop(t *testing.T, commands string) *exec.Cmd {
+	t.Helper()
+	cmd := f.Client(t.Context(), "bash", "-ec", commands)
 	cmd.Dir, cmd.Stdout, cmd.Stderr = t.TempDir(), t.Output(), t.Output()
 	must(t, os.WriteFile(cmd.Dir+"/shop.cnf", []byte("[client]\nuser=shop\npassword="+chaosPassword+"\n"), 0o600))
 	return cmd
@@ -100,6 +106,25 @@ func testSchemaChange(t *testing.T, f *fixture) {
 	verify()
 	f.checkEverywhere(t, form, "bigint(20)"+rest)
 	f.checkEqualDumps(t, "shop")
+	f.testDifferentRows(t, findCommands(t, schemaGuide, tool))
 	f.runEverywhere(t, "SET GLOBAL wsrep_slave_threads="+appliers)
 	f.runSQL(t, "db1", "DROP DATABASE shop; DROP USER shop")
+}
+
+// testDifferentRows lets check find a column with other values on each node, and tries both remedies. tool is the recipe for a copy.
+func (f *fixture) testDifferentRows(t *testing.T, tool string) {
+	t.Helper()
+	const different, same = `WRONG +rows +the nodes have different rows in shop.orders,`, `ok +rows +the nodes have the same first 10 rows`
+	holder, others := f.holder(t)
+	f.runSQL(t, holder, "DELETE FROM shop.orders WHERE id > 5000; ALTER TABLE shop.orders ADD token UUID DEFAULT UUID()")
+	f.checkExit(t, others[0], 1, "holdfast-cluster check", different)
+	f.runSQL(t, holder, "UPDATE shop.orders SET token = DEFAULT")
+	checkMatches(t, f.runCheck(t.Context(), others[0]), same)
+
+	const seen = "SELECT SUM(CRC32(weight)) FROM shop.orders"
+	want := f.runSQL(t, holder, "ALTER TABLE shop.orders ADD weight DOUBLE DEFAULT RAND();"+seen)
+	f.checkExit(t, holder, 1, "holdfast-cluster check", different)
+	must(t, f.asShop(t, strings.Replace(tool, "'MODIFY total BIGINT NOT NULL'", "ENGINE=InnoDB", 1)).Run())
+	checkMatches(t, f.runCheck(t.Context(), holder), same)
+	f.checkEverywhere(t, seen, want)
 }

@@ -201,7 +201,7 @@ func clusterParts() []part {
 		{"server", (*checker).checkPendingRestart}, {"transfer", (*checker).checkTransferAccount}, {"fencing", (*checker).checkFencing},
 		{"settings", (*checker).checkAppliedSettings}, {"nodes", (*checker).checkEqualNodes},
 		{"agents", (*checker).checkAgentAccount}, {"writes", (*checker).checkWrites}, {"data", (*checker).checkEqualData},
-		{"disk", (*checker).checkDisks}, {"gtids", (*checker).checkGTIDs},
+		{"rows", (*checker).checkEqualRows}, {"disk", (*checker).checkDisks}, {"gtids", (*checker).checkGTIDs},
 		{"tables", (*checker).checkTables}, {"events", (*checker).checkEvents}, {"tls", (*checker).checkClientTLS}, {"gcache", (*checker).checkCaches},
 		{"memory", (*checker).checkSizes}, {"logs", (*checker).checkBinaryLogs}, {"zones", (*checker).checkTimeZones},
 		{"backup", (*checker).checkBackups}, {"metrics", (*checker).checkMetrics},

@@ -31,8 +31,11 @@ type Replica struct {
 // mostItems keeps a report within one message of Corosync.
 const mostItems = 2000
 
+// IsUserDatabase is the condition for the rows of information_schema.TABLES that belong to applications.
+const IsUserDatabase = `TABLE_SCHEMA NOT IN ('mysql', 'sys', 'information_schema', 'performance_schema')`
+
 // IsUserTable is the condition for the rows of information_schema.TABLES that are stored tables of applications.
-const IsUserTable = `TABLE_SCHEMA NOT IN ('mysql', 'sys', 'information_schema', 'performance_schema') AND ENGINE IS NOT NULL AND TABLE_TYPE <> 'TEMPORARY'`
+const IsUserTable = IsUserDatabase + ` AND ENGINE IS NOT NULL AND TABLE_TYPE <> 'TEMPORARY'`
 
 // ConvertPrefix begins the names of the tables and triggers that holdfast-cluster convert needs for a while.
 const ConvertPrefix = "holdfast_convert_"
@@ -49,7 +52,7 @@ SELECT 'variable', LOWER(VARIABLE_NAME), VARIABLE_VALUE FROM information_schema.
 SELECT 'engine', CONCAT(TABLE_SCHEMA, '.', TABLE_NAME), ENGINE FROM information_schema.TABLES WHERE ` + IsUserTable + ` AND ENGINE <> 'InnoDB';
 SELECT DISTINCT 'converting', CONCAT(EVENT_OBJECT_SCHEMA, '.', EVENT_OBJECT_TABLE), '' FROM information_schema.TRIGGERS WHERE ` + IsConvertTrigger + `;
 SELECT 'database', MIN(TABLE_SCHEMA), SUM(CRC32(TABLE_NAME)) FROM information_schema.TABLES
- WHERE TABLE_SCHEMA NOT IN ('mysql', 'sys', 'information_schema', 'performance_schema') GROUP BY BINARY TABLE_SCHEMA;
+ WHERE ` + IsUserDatabase + ` GROUP BY BINARY TABLE_SCHEMA;
 SELECT 'system', 'time zones', COUNT(*) FROM mysql.time_zone_name;
 SELECT 'system', 'accounts', SUM(CRC32(CONCAT_WS(',', User, Host, rest))) FROM (
  SELECT User, Host, BINARY CONCAT_WS(',', CAST(JSON_VALUE(Priv, '$.access') AS UNSIGNED) & 0x3fffffff, JSON_VALUE(Priv, '$.plugin'),

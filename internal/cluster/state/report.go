@@ -67,6 +67,7 @@ type Report struct {
 	LacksMetrics bool              `json:"no_metrics,omitempty"`
 
 	Replica   *Replica     `json:"replica,omitempty"`
+	Samples   *Samples     `json:"samples,omitempty"`
 	GTIDs     *GTIDs       `json:"gtids,omitempty"`
 	ClientTLS *ClientTLS   `json:"client_tls,omitempty"`
 	Fencing   *FenceReport `json:"fencing,omitempty"`
@@ -114,6 +115,9 @@ func (o *Observation) Report(q Question) Report {
 	}
 	if seqno, isAsked := q.gtidSeqno(); isAsked {
 		r.GTIDs = o.gtids(seqno)
+	}
+	if page, isAsked := q.samplePage(); isAsked {
+		r.Samples = o.samples(page)
 	}
 	if q == Certificates {
 		r.ClientTLS = o.clientTLS()

@@ -36,7 +36,8 @@ type Machine struct {
 	Peers             map[string]*state.Report
 	IPs               []netip.Addr // of this node; nil lets Pacemaker decide, as for an older release
 	HasSilentCorosync bool
-	Links             map[string]link.Quality // by address; the default is good
+	Links             map[string]link.Quality                                          // by address; the default is good
+	Sample            func(skip int) (sums map[string]string, hasMore bool, err error) // nil: there is no table
 	Pacemaker
 
 	t        testing.TB

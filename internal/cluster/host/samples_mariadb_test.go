@@ -1,0 +1,49 @@
+//go:build mariadb
+
+package host
+
+import (
+	"maps"
+	"slices"
+	"testing"
+
+	"holdfast/tests/executable"
+	"holdfast/tests/mariadbtest"
+)
+
+func TestSampleTables(t *testing.T) {
+	s := mariadbtest.Start(t)
+	s.Query(t, "CREATE DATABASE shöp; USE shöp; CREATE TABLE `a``b` (id INT PRIMARY KEY, v INT INVISIBLE, KEY (v)); INSERT INTO `a``b` (id, v) SELECT seq, -CAST(seq AS INT) FROM seq_1_to_50;"+
+		"CREATE TABLE empty (id INT PRIMARY KEY); CREATE TABLE keyless (id INT); CREATE TABLE locked (id INT PRIMARY KEY); CREATE TABLE myisam (id INT PRIMARY KEY) ENGINE=MyISAM;"+
+		"CREATE SEQUENCE numbers NOCACHE; CREATE VIEW view AS SELECT * FROM empty; CREATE TABLE z (id INT PRIMARY KEY) PARTITION BY HASH (id) PARTITIONS 2")
+	executable.Replace(t, "my_print_defaults", "echo --socket="+s.Directory+"/socket")
+	locker, err := logIn(t.Context(), "")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer locker.Close()
+	if err := locker.Exec(t.Context(), "LOCK TABLES shöp.locked WRITE"); err != nil {
+		t.Fatal(err)
+	}
+	read := func() map[string]string {
+		all := map[string]string{}
+		for skip, hasMore := 0, true; hasMore; skip += 3 {
+			var sums map[string]string
+			if sums, hasMore, err = (Machine{}).SampleTables(skip, 3); err != nil {
+				t.Fatal(err)
+			}
+			maps.Copy(all, sums)
+		}
+		return all
+	}
+	before := read()
+	if got := slices.Sorted(maps.Keys(before)); len(got) != 3 || before["shöp.z"] != "" || !slices.Contains(got, "shöp.z") || !slices.Contains(got, "shöp.empty") {
+		t.Fatalf("got %q, want the three tables of InnoDB that have a key and no lock", before)
+	}
+	if s.Query(t, "UPDATE shöp.`a``b` SET v = v - 1 WHERE id > 10"); !maps.Equal(read(), before) {
+		t.Error("the sample has more than the first rows of the primary key")
+	}
+	if s.Query(t, "UPDATE shöp.`a``b` SET v = NULL WHERE id = 10"); maps.Equal(read(), before) {
+		t.Error("the sample misses a change of its last row")
+	}
+}
