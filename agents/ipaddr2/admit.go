@@ -25,7 +25,7 @@ const (
 	cibTimeout = time.Second
 	// answerTimeout is the time in which a machine with the address answers.
 	answerTimeout = 300 * time.Millisecond
-	// replicasTimeout limits up to two small commits.
+	// replicasTimeout limits up to four small commits.
 	replicasTimeout = 250 * time.Millisecond
 	// silenceLimit is how long a lost holder that does not follow the rules must not answer before it counts as gone.
 	silenceLimit = 5 * time.Second
@@ -107,7 +107,7 @@ func (a *agent) admit(ctx context.Context, req *ocf.Request, s settings, now *si
 		}
 	}
 	if isWriter {
-		a.admitReplicas(ctx, req)
+		a.admitReplicas(ctx, req, lag != nil)
 	}
 	defer a.admission.Lock(ctx)()
 	var err error
@@ -142,10 +142,10 @@ func (a *agent) catchUp(ctx context.Context, s settings) error {
 
 // admitReplicas prepares the binary logs for the replicas of the last holder. If that fails, one of them may stop with an
 // error, which must not keep the other clients waiting.
-func (a *agent) admitReplicas(ctx context.Context, req *ocf.Request) {
+func (a *agent) admitReplicas(ctx context.Context, req *ocf.Request, isLagging bool) {
 	ctx, cancel := limitWait(ctx, replicasTimeout)
 	defer cancel()
-	if err := replicas.Admit(ctx, a.admission.Socket()); err != nil {
+	if err := replicas.Admit(ctx, a.admission.Socket(), isLagging); err != nil {
 		req.Log.Info("could not prepare the binary logs for replicas; holdfast-takeover.service tries again", "error", err)
 	}
 }

@@ -14,8 +14,8 @@ func NextMark(last uint64, now time.Time) uint64 {
 	return max(last/MarkStep+1, uint64(max(now.Unix(), 0))) * MarkStep
 }
 
-// TakeoverMark returns the mark with which a new holder passes the last one. The holder raises the mark at most once a second,
-// and a node that lags has not seen the last of these, so it leaves room for those of an hour.
+// TakeoverMark returns a mark above all local numbers of the previous holder. A holder raises the mark about once a second, and
+// a node that lags has not seen the newest marks. So the result leaves room for the marks of an hour.
 func TakeoverMark(last uint64, now time.Time) uint64 { return NextMark(last, now) + 3600*MarkStep }
 
 // IsMark reports whether a number is a result of [NextMark], so that the numbers before it were left out on purpose. No

@@ -55,8 +55,11 @@ func (k *Keeper) check(ctx context.Context, s *session, isHolder bool) (Result, 
 		return Result{}, err
 	}
 	var result Result
+	if err := s.beginEpochAfterStart(ctx); err != nil {
+		return result, err
+	}
 	// The agent has little time for the mark of a new holder, and may have failed.
-	if err := s.writeMarks(ctx, isHolder && !k.wasHolder); err != nil {
+	if err := s.shareLocalMark(ctx, isHolder && !k.wasHolder); err != nil {
 		return result, err
 	}
 	k.wasHolder = isHolder

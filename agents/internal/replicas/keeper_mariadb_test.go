@@ -112,9 +112,23 @@ func TestKeepers(t *testing.T) {
 	}
 	limited, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 	defer cancel()
-	err := Admit(limited, second.Directory+"/socket")
+	err := Admit(limited, second.Directory+"/socket", true)
 	if release(); err != nil || second.localNumber(t) <= first.localNumber(t) {
 		t.Errorf("the new holder is at %d, and the last one at %d: %v", second.localNumber(t), first.localNumber(t), err)
+	}
+	// Two more failovers follow at once.
+	for _, move := range [][2]*node{{second, first}, {first, second}} {
+		from, to := move[0], move[1]
+		from.Query(t, "DROP TRIGGER IF EXISTS app.nosuch")
+		if to == first { // the node that lagged has not shared its mark, so only its keeper can cover the statement
+			if _, err := from.keeper.Check(t.Context(), from.Directory+"/socket", true); err != nil {
+				t.Fatal(err)
+			}
+		}
+		to.position(t) // it catches up
+		if err := Admit(t.Context(), to.Directory+"/socket", false); err != nil || to.localNumber(t) <= from.localNumber(t) {
+			t.Errorf("the next holder is at %d, and the last one at %d: %v", to.localNumber(t), from.localNumber(t), err)
+		}
 	}
 	first.Query(t, write)
 	if checkEqual("after a new holder"); len(first.repairs) > 0 {

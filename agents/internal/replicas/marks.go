@@ -10,9 +10,9 @@ import (
 	"holdfast/internal/gtid"
 )
 
-// Admit prepares the logs for the replicas of the last holder. Call it before the node gets the floating IP. The server need
-// not have caught up.
-func Admit(ctx context.Context, socket string) error {
+// Admit prepares the logs for the replicas of the last holder. Call it before the node gets the floating IP. For a server that
+// lags it omits the replicated mark, which would wait; the [Keeper] writes that one later.
+func Admit(ctx context.Context, socket string, isLagging bool) error {
 	s, err := open(ctx, socket)
 	if err != nil {
 		return ignoreHarmless(err)
@@ -21,28 +21,48 @@ func Admit(ctx context.Context, socket string) error {
 	if references, err := s.references(ctx); len(references) == 0 {
 		return err
 	}
-	return ignoreHarmless(s.writeMarks(ctx, true))
+	if err = s.beginEpochAfterStart(ctx); err == nil {
+		err = s.logTakeoverMark(ctx)
+	}
+	if err == nil && !isLagging {
+		err = s.shareLocalMark(ctx, false)
+	}
+	return ignoreHarmless(err)
 }
 
-// writeMarks writes the marks that the logs lack. A new holder passes what the last one has logged only for itself. It tells
-// the other nodes at the next call, because a replicated write would wait for a server that lags.
-func (s *session) writeMarks(ctx context.Context, isNewHolder bool) error {
-	// A server that bootstraps forgets the numbers of failed statements, and the others do not.
+// beginEpochAfterStart begins an epoch if the server has logged nothing yet. A server that bootstraps forgets the numbers of
+// failed statements, and the others do not.
+func (s *session) beginEpochAfterStart(ctx context.Context) (err error) {
 	if s.values["Binlog_commits"] == "0" {
-		if _, err := s.beginEpoch(ctx); err != nil {
-			return err
-		}
+		_, err = s.beginEpoch(ctx)
 	}
+	return err
+}
+
+// logTakeoverMark logs a mark above all that the previous holder has logged only for itself. It needs no other node.
+func (s *session) logTakeoverMark(ctx context.Context) error {
 	if s.localDomain == s.domain { // holdfast-cluster check reports it
 		return nil
 	}
 	last, err := s.lastNumber(ctx, s.localDomain)
 	mark, markErr := s.localMark(ctx)
-	switch err = cmp.Or(err, markErr); {
-	case err != nil:
-	case isNewHolder:
-		mark = gtid.TakeoverMark(max(last, mark), time.Now())
-	case last > mark:
+	if err = cmp.Or(err, markErr); err != nil {
+		return err
+	}
+	return s.logLocally(ctx, gtid.TakeoverMark(max(last, mark), time.Now()))
+}
+
+// shareLocalMark raises the mark in the table if the logs have passed it, or with mustRaise, and logs the mark of the table.
+func (s *session) shareLocalMark(ctx context.Context, mustRaise bool) error {
+	if s.localDomain == s.domain {
+		return nil
+	}
+	last, err := s.lastNumber(ctx, s.localDomain)
+	if err != nil {
+		return err
+	}
+	mark, err := s.localMark(ctx)
+	if err == nil && (mustRaise || last > mark) {
 		err = s.Exec(ctx, fmt.Sprintf("UPDATE %s SET local_mark = GREATEST(local_mark + %d, %d) WHERE epoch = 0", gtid.Table, gtid.MarkStep, gtid.NextMark(last, time.Now())))
 		if err == nil {
 			mark, err = s.localMark(ctx)
