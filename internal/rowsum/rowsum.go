@@ -20,7 +20,10 @@ type Sum struct{ Rows, Hashes string }
 const IsStored = "EXTRA NOT LIKE '%VIRTUAL%' AND IFNULL(GENERATION_EXPRESSION, '') NOT IN ('ROW START', 'ROW END')"
 
 // Column is a stored column, with its DATA_TYPE.
-type Column struct{ Name, Type string }
+type Column struct {
+	Name, Type string
+	IsKey      bool // it is a part of the key by which InnoDB orders the rows
+}
 
 var largeType = regexp.MustCompile(`blob|text|geometry|point$|linestring|polygon`)
 
@@ -41,11 +44,11 @@ func (c Column) expression() string {
 
 // Columns lists the stored columns of a table.
 func Columns(ctx context.Context, conn *mariadb.Conn, table sqltext.TableName) ([]Column, error) {
-	rows, err := conn.Query(ctx, fmt.Sprintf("SELECT COLUMN_NAME, DATA_TYPE FROM information_schema.COLUMNS WHERE TABLE_SCHEMA = %s AND TABLE_NAME = %s AND %s ORDER BY ORDINAL_POSITION",
+	rows, err := conn.Query(ctx, fmt.Sprintf("SELECT COLUMN_NAME, DATA_TYPE, COLUMN_KEY FROM information_schema.COLUMNS WHERE TABLE_SCHEMA = %s AND TABLE_NAME = %s AND %s ORDER BY ORDINAL_POSITION",
 		sqltext.QuoteText(table.Database), sqltext.QuoteText(table.Table), IsStored))
 	columns := make([]Column, len(rows))
 	for i, row := range rows {
-		columns[i] = Column{row[0], row[1]}
+		columns[i] = Column{row[0], row[1], row[2] == "PRI"}
 	}
 	return columns, err
 }
@@ -55,13 +58,10 @@ func Read(ctx context.Context, conn *mariadb.Conn, from string, columns []Column
 	return addUp(ctx, conn, hash(columns), from)
 }
 
-// ReadFirst sums up the rows with the lowest primary keys. The server refuses a table without such a key.
-func ReadFirst(ctx context.Context, conn *mariadb.Conn, table sqltext.TableName, count int) (Sum, error) {
-	columns, err := Columns(ctx, conn, table)
-	if err != nil {
-		return Sum{}, err
-	}
-	return addUp(ctx, conn, "hash", fmt.Sprintf("(SELECT %s AS hash FROM %s FORCE INDEX (PRIMARY) LIMIT %d) AS hashes", hash(columns), table.Quoted(), count))
+// ReadFirst sums up the rows that are stored first, partition by partition. Only with a key are they the same on each server.
+func ReadFirst(ctx context.Context, conn *mariadb.Conn, table sqltext.TableName, columns []Column, count int) (Sum, error) {
+	// With an index, the order would depend on the optimizer.
+	return addUp(ctx, conn, "hash", fmt.Sprintf("(SELECT %s AS hash FROM %s USE INDEX () LIMIT %d) AS hashes", hash(columns), table.Quoted(), count))
 }
 
 // hash returns the expression for the hash of a row.

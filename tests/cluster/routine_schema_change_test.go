@@ -63,7 +63,8 @@ func testSchemaChange(t *testing.T, f *fixture) {
 		rest = "\ncustomers\norders\norders\tcustomers"
 	)
 	f.createOwner(t, "shop")
-	f.runSQL(t, "db1", `USE shop; CREATE TABLE customers (id INT PRIMARY KEY, visits INT); INSERT INTO customers SELECT seq, 0 FROM seq_1_to_100;
+	holder, _ := f.holder(t) // its clients do not wait for the writes of another node
+	f.runSQL(t, holder, `USE shop; CREATE TABLE customers (id INT PRIMARY KEY, visits INT); INSERT INTO customers SELECT seq, 0 FROM seq_1_to_100;
 		CREATE TABLE orders (id INT PRIMARY KEY, customer INT NOT NULL REFERENCES customers (id), total INT NOT NULL);
 		INSERT INTO orders SELECT seq, 1 + seq % 100, 0 FROM seq_1_to_300000`)
 	appliers := f.runSQL(t, "db1", "SELECT @@wsrep_slave_threads")
@@ -114,7 +115,7 @@ func testSchemaChange(t *testing.T, f *fixture) {
 // testDifferentRows lets check find a column with other values on each node, and tries both remedies. tool is the recipe for a copy.
 func (f *fixture) testDifferentRows(t *testing.T, tool string) {
 	t.Helper()
-	const different, same = `WRONG +rows +the nodes have different rows in shop.orders,`, `ok +rows +the nodes have the same first 10 rows`
+	const different, same = `WRONG +rows +the nodes have different values in shop.orders \((token|weight)\),`, `ok +rows +the nodes have the same first 10 rows`
 	holder, others := f.holder(t)
 	f.runSQL(t, holder, "DELETE FROM shop.orders WHERE id > 5000; ALTER TABLE shop.orders ADD token UUID DEFAULT UUID()")
 	f.checkExit(t, others[0], 1, "holdfast-cluster check", different)

@@ -95,6 +95,8 @@ func (*machine) FindTransaction(state.LogFiles, int64) (gtid.Position, error) {
 
 func (*machine) SampleTables(int, int) (map[string]string, bool, error) { return nil, false, nil }
 
+func (*machine) SampleColumns(string) (map[string]string, error) { return map[string]string{}, nil }
+
 func (*machine) TestLink(string) (link.Quality, int, error) { return link.Good, 1500, nil }
 
 func (*machine) IsCorosyncSilent() bool { return false }

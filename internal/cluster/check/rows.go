@@ -2,64 +2,93 @@ package check
 
 import (
 	"cmp"
+	"fmt"
 	"maps"
 	"slices"
 
 	"holdfast/internal/cluster/state"
+	"holdfast/internal/sqltext"
 )
 
-// sampleRounds is how often each node must show the same rows before a difference counts. The nodes do not read at the same
-// moment, and a row can go back and forth between two values.
-const sampleRounds = 6
+const (
+	// sampleRounds is how often each node must show the same values before a difference counts. The nodes do not read at the
+	// same moment, and a row can go back and forth between two values.
+	sampleRounds = 6
+	// namedTables is the number of different tables after which the comparison ends.
+	namedTables = 5
+)
 
-// sumsByTable has the checksum of each node that could read a table.
-type sumsByTable map[string]map[string]string
+// differingSums has the checksum of each node, for the tables or columns in which the nodes differ.
+type differingSums map[string]map[string]string
 
-// checkEqualRows finds the effect of a schema change that has given each node its own values. MariaDB cannot refuse it.
+// checkEqualRows finds the effect of a schema change that has given each node its own values, which MariaDB cannot prevent.
 func (c *checker) checkEqualRows() {
 	if _, missing := c.o.Replicas(c.Names()); len(missing) > 0 { // a second question to a server that hangs would double the wait
 		c.unknownf("%s", missing[0])
 	}
 	var different []string
-	compared := 0
-	for page, hasMore := 0, true; hasMore && len(c.findings) == 0; page++ {
-		var sums sumsByTable
-		sums, hasMore = c.readSamples(page)
-		compared += len(sums)
-		maps.DeleteFunc(sums, func(_ string, byNode map[string]string) bool {
-			return len(slices.Compact(slices.Collect(maps.Values(byNode)))) == 1
-		})
-		for round := 1; round < sampleRounds && len(sums) > 0 && len(c.findings) == 0; round++ {
-			later, _ := c.readSamples(page)
-			maps.DeleteFunc(sums, func(table string, byNode map[string]string) bool { return !maps.Equal(byNode, later[table]) })
-		}
-		if len(c.findings) == 0 {
-			different = append(different, slices.Sorted(maps.Keys(sums))...)
+	isOver := func() bool { return len(c.findings) > 0 || len(different) == namedTables }
+	equal, changing := 0, 0
+	for page, hasMore := 0, true; hasMore && !isOver(); page++ {
+		suspects, count, more := c.compareSamples(state.TableSamples(page))
+		equal, hasMore = equal+count, more
+		for _, table := range slices.Sorted(maps.Keys(suspects)) {
+			if isOver() {
+				break
+			}
+			if columns := c.differentColumns(table); len(columns) > 0 {
+				name, _ := sqltext.ParseTableName(table) // the nodes have parsed it
+				different = append(different, fmt.Sprintf("%s (%s)", name, some(columns, 3)))
+			} else {
+				changing++
+			}
 		}
 	}
 	if len(different) > 0 {
-		c.wrongf(`the nodes have different rows in %s, as after ADD COLUMN with a default such as UUID() or NOW(6); see "Different rows" in schema-changes.md`, some(different, 5))
+		c.wrongf(`the nodes have different values in %s, as after ADD COLUMN with a default such as UUID() or NOW(6); see "Different rows" in schema-changes.md`,
+			some(different, namedTables))
 	}
-	c.otherwise("the nodes have the same first %d rows in each table with a primary key (tables: %d)", state.SampledRows, compared)
+	c.otherwise("the nodes have the same first %d rows (tables: %d; those that were changing, and were compared in part: %d)", state.SampledRows, equal+changing, changing)
 }
 
-// readSamples asks the nodes anew, and returns the tables that more than one of them has read.
-func (c *checker) readSamples(page int) (sums sumsByTable, hasMore bool) {
+// differentColumns returns the columns of a table that differ between the nodes, and change on none. So a column that clients
+// write all the time hides no other one.
+func (c *checker) differentColumns(table string) []string {
+	suspects, _, _ := c.compareSamples(state.ColumnSamples(table))
+	for round := 1; round < sampleRounds && len(suspects) > 0 && len(c.findings) == 0; round++ {
+		later, _, _ := c.compareSamples(state.ColumnSamples(table))
+		maps.DeleteFunc(suspects, func(column string, byNode map[string]string) bool { return !maps.Equal(byNode, later[column]) })
+	}
+	if len(c.findings) > 0 {
+		return nil
+	}
+	return slices.Sorted(maps.Keys(suspects))
+}
+
+// compareSamples asks the nodes anew. equal counts the checksums that all nodes have, with the same value.
+func (c *checker) compareSamples(q state.Question) (sums differingSums, equal int, hasMore bool) {
 	fresh := state.Observation{Source: c.o.Source, Node: c.o.Node, IsRoot: c.o.IsRoot}
-	reports, sums := fresh.Reports(state.SamplesOf(page)), sumsByTable{}
+	reports, sums := fresh.Reports(q), differingSums{}
 	for _, node := range c.Names() {
 		s := cmp.Or(reports[node].Samples, &state.Samples{Error: state.NoReport})
 		if s.Error != "" {
 			c.unknownf("%s does not report its rows: %s", node, s.Error)
 		}
 		hasMore = hasMore || s.HasMore
-		for table, sum := range s.Sums {
-			if sums[table] == nil {
-				sums[table] = map[string]string{}
+		for name, sum := range s.Sums {
+			if sums[name] == nil {
+				sums[name] = map[string]string{}
 			}
-			sums[table][node] = sum
+			sums[name][node] = sum
 		}
 	}
-	maps.DeleteFunc(sums, func(_ string, byNode map[string]string) bool { return len(byNode) < 2 })
-	return sums, hasMore
+	for name, byNode := range sums {
+		if len(slices.Compact(slices.Collect(maps.Values(byNode)))) == 1 {
+			delete(sums, name)
+			if len(byNode) == len(c.Nodes) {
+				equal++
+			}
+		}
+	}
+	return sums, equal, hasMore
 }

@@ -1,7 +1,7 @@
 package check_test
 
 import (
-	"errors"
+	"strconv"
 	"testing"
 
 	"holdfast/internal/cluster/state"
@@ -9,34 +9,45 @@ import (
 
 func TestEqualRows(t *testing.T) {
 	type sums = map[string]string
-	// cluster lets db1 show one checksum of app.t after another, on its second page; the last one stays.
-	cluster := func(db3 *state.Samples, own ...string) func(*machine) {
+	const table = "`app`.`t`"
+	// cluster has a table on the second page, whose column seen changes all the time on db3. Its column token is 1, but db3
+	// shows one of the values after another; the last one stays.
+	cluster := func(values ...string) func(*machine) {
 		return func(m *machine) {
-			m.Peers["db2"].Samples, m.Peers["db3"].Samples = &state.Samples{Sums: sums{"app.t": "1"}}, db3
-			m.Sample = func(skip int) (sums, bool, error) {
-				if skip == 0 {
-					return sums{"app.first": "7"}, true, nil
+			round := 0
+			m.Sample = func(node string, q state.Question) *state.Samples {
+				switch {
+				case q == state.TableSamples(0):
+					return &state.Samples{Sums: sums{"`app`.`first`": "7"}, HasMore: true}
+				case q != state.ColumnSamples(table):
+					return &state.Samples{Sums: sums{table: node}}
+				case node != "db3":
+					return &state.Samples{Sums: sums{"id": "5", "seen": "0", "token": "1"}}
 				}
-				sum := own[0]
-				if len(own) > 1 {
-					own = own[1:]
-				}
-				return sums{"app.t": sum}, false, nil
+				round++
+				return &state.Samples{Sums: sums{"id": "5", "seen": strconv.Itoa(round), "token": values[min(round, len(values))-1]}}
 			}
 		}
 	}
-	equal := &state.Samples{Sums: sums{"app.t": "1"}}
+	answers := func(which string, answer *state.Samples) func(*machine) {
+		return func(m *machine) {
+			m.Sample = func(node string, _ state.Question) *state.Samples {
+				if node == which {
+					return answer
+				}
+				return &state.Samples{Sums: sums{table: "1"}}
+			}
+		}
+	}
 	checkRows(t, "rows", []row{
-		{"equal", "", cluster(equal, "1"), ""},
-		{"different", "", cluster(equal, "2"), `the nodes have different rows in app.t, as after ADD COLUMN`},
-		{"a write on its way", "", cluster(equal, "2", "1"), ""},
-		{"rows that change all the time", "", cluster(equal, "2", "3"), ""},
-		{"a row with two values", "", cluster(equal, "2", "2", "2", "2", "1", "2"), ""},
-		{"locked on one node", "", cluster(&state.Samples{}, "1"), ""},
-		{"an older release", "", cluster(nil, "1"), "- db3 does not report its rows: it needs"},
+		{"equal", "", cluster("1"), ""},
+		{"different", "", cluster("2"), `the nodes have different values in app.t (token), as after ADD COLUMN`},
+		{"a write on its way", "", cluster("2", "1"), ""},
+		{"values that change all the time", "", cluster("2", "3"), ""},
+		{"a row with two values", "", cluster("2", "2", "2", "2", "1", "2"), ""},
+		{"locked on one node", "", answers("db3", &state.Samples{}), ""},
+		{"an older release", "", answers("db3", nil), "- db3 does not report its rows: it needs"},
+		{"no answer of the server", "", answers("db1", &state.Samples{Error: "too slow"}), "- db1 does not report its rows: too slow"},
 		{"a stopped server", "", stops(state.MariaDB), "- db1 does not report its tables"},
-		{"no answer of the server", "", func(m *machine) {
-			m.Sample = func(int) (sums, bool, error) { return nil, false, errors.New("too slow") }
-		}, "- db1 does not report its rows: too slow"},
 	})
 }

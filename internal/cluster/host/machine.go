@@ -185,7 +185,7 @@ func (m Machine) Ask(question string) [][]byte {
 	asking.Lock()
 	defer asking.Unlock()
 	timeout := askTimeout
-	if state.Question(question).ListsTables() {
+	if state.Question(question).IsSlow() {
 		timeout += state.ListTime
 	} else if state.Question(question).IsFenceTest() {
 		timeout += state.FenceTimeout

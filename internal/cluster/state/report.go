@@ -116,9 +116,7 @@ func (o *Observation) Report(q Question) Report {
 	if seqno, isAsked := q.gtidSeqno(); isAsked {
 		r.GTIDs = o.gtids(seqno)
 	}
-	if page, isAsked := q.samplePage(); isAsked {
-		r.Samples = o.samples(page)
-	}
+	r.Samples = o.samples(q)
 	if q == Certificates {
 		r.ClientTLS = o.clientTLS()
 	} else if q == BackupProgress {

@@ -34,9 +34,11 @@ type Source interface {
 	TestLink(address string) (q link.Quality, size int, err error)
 	// FindTransaction returns the last transaction with a seqno in the binary logs, up to the given one; zero if there is none.
 	FindTransaction(logs LogFiles, seqno int64) (gtid.Position, error)
-	// SampleTables returns a checksum of the first rows of some tables, by DATABASE.TABLE, and whether more tables follow. It
-	// passes over the first skip names, and omits the tables that it cannot read in the order of a primary key.
+	// SampleTables returns a checksum of the first rows of some tables, by their quoted names, and whether more tables follow.
+	// It omits the first skip names, and the tables that are not replicated, have no key, or cannot be read at once.
 	SampleTables(skip, count int) (sums map[string]string, hasMore bool, err error)
+	// SampleColumns returns a checksum of each column in the first rows of such a table.
+	SampleColumns(table string) (map[string]string, error)
 	// Ask returns the answers of the other nodes whose holdfast-cluster.service runs, each a [Report] as JSON.
 	Ask(question string) [][]byte
 	// IsCorosyncSilent reports whether Corosync fails to deliver a message of this node.

@@ -140,7 +140,7 @@ func (m *Machine) CopyToPeers() {
 		report := m.Observe().Report(state.Configuration)
 		report.Node, report.Replica = name, m.Observe().Report(state.Replicas).Replica
 		report.GTIDs = m.Observe().Report(state.GTIDAt(math.MaxInt64)).GTIDs
-		report.Samples = m.Observe().Report(state.SamplesOf(0)).Samples
+		report.Samples = m.Observe().Report(state.TableSamples(0)).Samples
 		report.ClientTLS, report.Fencing = m.Observe().Report(state.Certificates).ClientTLS, m.Observe().Report(state.Fencing).Fencing
 		m.Peers[name] = &report
 	}

@@ -36,8 +36,9 @@ type Machine struct {
 	Peers             map[string]*state.Report
 	IPs               []netip.Addr // of this node; nil lets Pacemaker decide, as for an older release
 	HasSilentCorosync bool
-	Links             map[string]link.Quality                                          // by address; the default is good
-	Sample            func(skip int) (sums map[string]string, hasMore bool, err error) // nil: there is no table
+	Links             map[string]link.Quality // by address; the default is good
+	// Sample answers the questions about the first rows, for each node; nil: there is no table.
+	Sample func(node string, q state.Question) *state.Samples
 	Pacemaker
 
 	t        testing.TB
@@ -242,9 +243,13 @@ func (m *Machine) TestLink(address string) (link.Quality, int, error) {
 }
 
 // Ask implements [state.Source].
-func (m *Machine) Ask(string) [][]byte {
+func (m *Machine) Ask(question string) [][]byte {
 	var answers [][]byte
-	for _, report := range m.Peers {
+	for node, peer := range m.Peers {
+		report := *peer
+		if m.Sample != nil {
+			report.Samples = m.Sample(node, state.Question(question))
+		}
 		answer, err := json.Marshal(report)
 		if err != nil {
 			m.t.Error(err)
