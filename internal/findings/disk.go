@@ -52,12 +52,15 @@ func (d Disk) remedy(node string) string {
 	if d.UnusedLogs != "" {
 		return "enlarge it, or once the server runs without binary logs, delete those in " + d.UnusedLogs + " on " + node
 	}
-	command := `mariadb -e "PURGE BINARY LOGS TO '` + d.MiddleLog + `'"`
-	if d.IsArchived {
-		command = "holdfast-backup logs && " + command
-	}
 	if strings.ContainsAny(d.MiddleLog, "\"'`$\\!") { // the shell or the server would read another name
 		return "enlarge it"
+	}
+	command := `mariadb -e "PURGE BINARY LOGS TO '` + d.MiddleLog + `'"`
+	if d.Free == 0 { // the server must write a file before it deletes or closes a log, and would wait for ever
+		return "enlarge it, or move the logs before " + d.MiddleLog + " to another disk, and run on " + node + ": " + command
+	}
+	if d.IsArchived {
+		command = "holdfast-backup logs && " + command
 	}
 	return "enlarge it, or delete the older half of the logs on " + node + ": " + command
 }

@@ -27,6 +27,10 @@ func TestDisk(t *testing.T) {
 			findings.Disk{Free: 100, Logs: 500, MiddleLog: "h.000007", UnusedLogs: "/l"},
 			findings.Warning, "90% full, and binary logs take 50% of it; enlarge it, or once the server runs without binary logs, delete those in /l on db2",
 		},
+		{
+			findings.Disk{Logs: 500, MiddleLog: "h.000007", IsArchived: true}, findings.Error,
+			"100% full, and binary logs take 50% of it, so writes may stop soon; enlarge it, or move the logs before h.000007 to another disk, and run on db2: " + purge,
+		},
 		{findings.Disk{Free: 100}, findings.Warning, "90% full" + other},
 		{findings.Disk{Free: 100, Logs: 9, MiddleLog: "h.000007"}, findings.Warning, "90% full, and binary logs take 0% of it" + other},
 		{findings.Disk{Free: 100, Logs: 500}, findings.Warning, "90% full, and binary logs take 50% of it" + other},

@@ -23,17 +23,17 @@ func testLogsFillTheDisk(t *testing.T, f *fixture) {
 	f.changeNode(t, node, "true", "rm -rf "+backupStore+" "+backupSettings+"; dpkg --purge holdfast-backup")
 	f.changeNode(t, witness, enableAlerts, disableAlerts)
 	f.putInStandby(t, node)
-	f.run(t, node, "sh", "-ec", `cp -a $0 $0.moved; mount -t tmpfs -o size=$(($(du -sm $0 | cut -f 1) + 100))m,mode=750 logs $0; cp -a $0.moved/. $0; rm -r $0.moved`, logs)
+	f.run(t, node, "sh", "-ec", `cp -a $0 $0.moved; mount -t tmpfs -o size=$(($(du -sm $0 | cut -f 1) + 600))m,mode=750 logs $0; cp -a $0.moved/. $0; rm -r $0.moved`, logs)
 	f.run(t, holder, "pcs", "node", "unstandby", node)
 	f.waitHealthy(t, holder)
 	f.createStore(t, node)
 	f.startPrometheus(t)
 	f.runSQL(t, holder, "CREATE DATABASE filler; CREATE TABLE filler.t (id INT PRIMARY KEY, b LONGBLOB)")
-	// Each round logs 1% of the disk, in a file of its own. A round that fails on a busy machine is only repeated.
+	// At 96%, the disk still has more room than the agent asks for. Each round logs 1% of it, in a file of its own. A round that fails on a busy machine is only repeated.
 	fill := func(percent int) {
 		waitUntil(t, 2*f.timeout, fmt.Sprintf("a disk that is %d%% full", percent), func(ctx context.Context) (string, bool) {
 			out, err := f.Exec(ctx, node, "sh", "-ec", `while [ $(df --output=pcent $0 | tr -dc 0-9) -le $1 ]; do
-				mariadb -e "FLUSH BINARY LOGS; SET wsrep_sync_wait=15; REPLACE INTO filler.t VALUES (1, REPEAT('x', $(df --output=size $0 | tr -dc 0-9) * 5)); DELETE FROM filler.t"
+				mariadb -e "FLUSH BINARY LOGS; SET wsrep_sync_wait=15; REPLACE INTO filler.t VALUES (1, REPEAT('x', $(df --output=size $0 | tail -n 1) * 5)); DELETE FROM filler.t"
 			done`, logs, fmt.Sprint(percent))
 			return fmt.Sprint(out, err), err == nil
 		})
@@ -66,6 +66,7 @@ func testLogsFillTheDisk(t *testing.T, f *fixture) {
 			t.Errorf("the store lacks %s", file)
 		}
 	}
+	f.checkRemedyWithoutRoom(t, node, witness, logs)
 	// The store has no backup, which would be a warning of its own.
 	f.run(t, node, "rm", "-f", backupSettings, backupstatus.StatusFile)
 	f.waitVerdicts(t, witness, verdict.OK, "would survive")
@@ -79,4 +80,25 @@ func testLogsFillTheDisk(t *testing.T, f *fixture) {
 	f.waitHealthy(t, holder)
 	f.undoAllChanges(t)
 	f.purgeCrmbridge(t)
+}
+
+// checkRemedyWithoutRoom fills the last block of the disk, so that the server waits, and follows the remedy of status.
+func (f *fixture) checkRemedyWithoutRoom(t *testing.T, node, witness, logs string) {
+	t.Helper()
+	f.run(t, node, "sh", "-c", "! cat /dev/zero >$0/filler", logs)
+	waitForText := func(what string, isWanted bool) {
+		waitUntil(t, f.timeout, what, func(ctx context.Context) (string, bool) {
+			out, err := f.Exec(ctx, node, "mariadb", "-e", "SHOW PROCESSLIST")
+			return out, err == nil && strings.Contains(out, "free space") == isWanted
+		})
+	}
+	waitForText("a server that waits for room", true)
+	const pattern = `move the logs before (\S+) to another disk, and run on \S+: (.*)`
+	remedy := regexp.MustCompile(pattern).FindStringSubmatch(f.checkExit(t, witness, 1, "holdfast-cluster status", pattern))
+	f.run(t, node, "sh", "-ec", `cd $0; mkdir /var/tmp/old-logs; for file in *.[0-9]*[0-9]; do [ $file != $1 ] || break; mv $file /var/tmp/old-logs; done`, logs, remedy[1])
+	f.checkExit(t, node, 0, remedy[2])
+	waitForText("a server that goes on", false)
+	f.run(t, node, "rm", "-r", logs+"/filler", "/var/tmp/old-logs")
+	f.waitSynced(t)
+	f.checkExit(t, node, 0, "holdfast-backup logs")
 }
