@@ -93,8 +93,12 @@ func (f *fixture) checkRemedyWithoutRoom(t *testing.T, node, witness, logs strin
 		})
 	}
 	waitForText("a server that waits for room", true)
-	const pattern = `move the logs before (\S+) to another disk, and run on \S+: (.*)`
-	remedy := regexp.MustCompile(pattern).FindStringSubmatch(f.checkExit(t, witness, 1, "holdfast-cluster status", pattern))
+	var remedy []string
+	waitUntil(t, f.timeout, "the remedy for a disk without room", func(ctx context.Context) (string, bool) {
+		out, _ := f.Exec(ctx, witness, "holdfast-cluster", "status") // it fails because of the warning
+		remedy = regexp.MustCompile(`move the logs before (\S+) to another disk, and run on \S+: (.*)`).FindStringSubmatch(out)
+		return out, remedy != nil
+	})
 	f.run(t, node, "sh", "-ec", `cd $0; mkdir /var/tmp/old-logs; for file in *.[0-9]*[0-9]; do [ $file != $1 ] || break; mv $file /var/tmp/old-logs; done`, logs, remedy[1])
 	f.checkExit(t, node, 0, remedy[2])
 	waitForText("a server that goes on", false)
