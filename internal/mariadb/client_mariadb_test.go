@@ -5,6 +5,7 @@ package mariadb_test
 import (
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -34,5 +35,12 @@ func TestClientLogsIn(t *testing.T) {
 	s.Configure(t, "[client]", "user = plain", "password = wrong")
 	if _, err := s.Client().Query(t.Context(), "DO 1"); !mariadb.IsDenied(err) || !strings.Contains(err.Error(), "plain") {
 		t.Errorf("with a wrong password: %v", err)
+	}
+}
+
+func TestWholeDoubleHasNoExponent(t *testing.T) {
+	rows, err := mariadbtest.Start(t).Client().Query(t.Context(), "SELECT 1800000000 - '7', -2e6, 0.5e0, 1e300, NULL")
+	if want := []string{"1799999993", "-2000000", "0.5", "1e+300", ""}; err != nil || !slices.Equal(rows[0], want) {
+		t.Errorf("got %q, %v; want %q", rows, err, want)
 	}
 }

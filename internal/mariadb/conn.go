@@ -8,8 +8,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"net"
 	"os"
+	"strconv"
 	"time"
 )
 
@@ -102,16 +104,29 @@ func (c *Conn) readRows(rows driver.Rows, use func(columns []string, values [][]
 			return err
 		}
 		for i, value := range row {
-			var isBytes bool
-			if values[i], isBytes = value.([]byte); !isBytes && value != nil {
-				values[i] = fmt.Append(nil, value)
-			}
+			values[i] = formatValue(value)
 		}
 		if err := use(columns, values); err != nil {
 			c.socket.Close() // the driver would read all other rows
 			return fmt.Errorf("%w", err)
 		}
 	}
+}
+
+// formatValue returns the text of a value. Arithmetic with a text gives a DOUBLE, which callers read as an integer. So a whole
+// number has no exponent, up to the size at which the server prints one.
+func formatValue(value driver.Value) []byte {
+	switch v := value.(type) {
+	case nil:
+		return nil
+	case []byte:
+		return v
+	case float64:
+		if v == math.Trunc(v) && math.Abs(v) < 1e15 {
+			return strconv.AppendFloat(nil, v, 'f', -1, 64)
+		}
+	}
+	return fmt.Append(nil, value)
 }
 
 // QueryWatched is [Conn.Query] for a statement that can block. It sends the statement and calls watch, whose hasResult

@@ -105,6 +105,15 @@ func (n testNode) checkRows(t *testing.T, table, want string) {
 	}
 }
 
+// TestRestartBeginsAChain: after a restart, the files can be those of an SST, or have another encryption.
+func TestRestartBeginsAChain(t *testing.T) {
+	n := startNode(t)
+	n.check(t, n.backUp(t), false, "full, because")
+	n.check(t, n.backUp(t), false, "incremental, because")
+	n.Restart(t)
+	n.check(t, n.backUp(t), false, "full, because the server was restarted")
+}
+
 // TestReplayInProof: what the logs lack, or what cannot be replayed, raises an alarm at the next backup.
 func TestReplayInProof(t *testing.T) {
 	n := startNode(t)
