@@ -147,7 +147,7 @@ func (o *Observation) IsStartedBefore(t time.Time) bool {
 	return !unit.IsDown() && !unit.Started.IsZero() && unit.Started.Before(t)
 }
 
-// ChangedOptionFile returns an option file that was changed or deleted after the start of the server, or "".
+// ChangedOptionFile returns an option file that was changed or deleted after the start of the server, or its directory; or "".
 func (o *Observation) ChangedOptionFile() string {
 	for _, p := range o.OptionFiles() {
 		// The own file keeps its mtime if the server need not read it again.
@@ -160,6 +160,10 @@ func (o *Observation) ChangedOptionFile() string {
 		if !o.Exists(p) && strings.HasPrefix(p, "/etc/") { // the agent passes temporary files in /run
 			return p
 		}
+	}
+	// The server does not name a file that has only skip_log_bin.
+	if directory := path.Dir(OptionFile); server.LacksLogs && o.IsStartedBefore(o.Stat(directory).Modified) && o.Options().Has("log_bin") && !o.Options().SkipsLogs() {
+		return directory
 	}
 	return ""
 }

@@ -107,6 +107,7 @@ type Server struct {
 	Written     int64    `json:"written"`           // bytes that all nodes have written since its start
 	Uptime      int64    `json:"uptime"`            // seconds
 	OptionFiles []string `json:"-"`                 // from which it has read a variable
+	LacksLogs   bool     `json:"-"`                 // it writes no binary logs
 }
 
 // IsSynced reports whether the server is an ordinary member of the primary component.
@@ -114,7 +115,7 @@ func (s Server) IsSynced() bool { return s.State == "Synced" && s.IsReady }
 
 // ServerQuery returns a name and a value in each row. These statements also work on a server that is not ready.
 const ServerQuery = `SHOW GLOBAL STATUS WHERE Variable_name LIKE 'wsrep%' OR Variable_name = 'Uptime';
-SHOW GLOBAL VARIABLES WHERE Variable_name IN ('version', 'port', 'read_only', 'wsrep_mode', 'wsrep_provider_options');
+SHOW GLOBAL VARIABLES WHERE Variable_name IN ('version', 'port', 'log_bin', 'read_only', 'wsrep_mode', 'wsrep_provider_options');
 SELECT DISTINCT 'file', GLOBAL_VALUE_PATH FROM information_schema.SYSTEM_VARIABLES WHERE GLOBAL_VALUE_PATH IS NOT NULL`
 
 // MembersQuery fails on a server that is not ready.
@@ -146,7 +147,7 @@ func (o *Observation) Server() (Server, error) {
 		}
 	}
 	s := NewServer(values, members)
-	s.OptionFiles = files
+	s.OptionFiles, s.LacksLogs = files, values["log_bin"] == "OFF"
 	return s, nil
 }
 

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"path"
 	"reflect"
 	"strings"
 	"testing"
@@ -120,6 +121,16 @@ func TestChangedOptionFile(t *testing.T) {
 			m.Edit(statetest.LaterFile, func(f *statetest.File) { f.Changed = m.Time })
 		}},
 		{"deleted", statetest.LaterFile, func(m *machine) { m.EditServer("file\t", "file\t"+statetest.LaterFile+"\nfile\t") }},
+		{"another file has come and gone", "", func(m *machine) { m.Touch(path.Dir(state.OptionFile)) }},
+		{"skip_log_bin is deleted", path.Dir(state.OptionFile), func(m *machine) {
+			m.EditServer("file\t", "log_bin\tOFF\nfile\t")
+			m.Touch(path.Dir(state.OptionFile))
+		}},
+		{"skip_log_bin stays", "", func(m *machine) {
+			m.EditServer("file\t", "log_bin\tOFF\nfile\t")
+			m.WriteOptions(statetest.LaterFile, "skip-log-bin")
+			m.Touch(path.Dir(state.OptionFile))
+		}},
 		{"the server is down", "", func(m *machine) { m.Touch(state.OptionFile); m.Units[state.MariaDB] = "inactive" }},
 	} {
 		m := statetest.Healthy(t)

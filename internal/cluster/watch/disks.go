@@ -32,7 +32,7 @@ type directories struct {
 
 func findDirectories(all options.List) directories {
 	d := directories{data: filepath.Clean(cmp.Or(all.Get("datadir"), "/var/lib/mysql"))}
-	d.areLogsOff = all.Has("skip_log_bin") || all.Has("disable_log_bin")
+	d.areLogsOff = all.SkipsLogs()
 	// Logs that were switched off still take their space.
 	if name, hasLogs := all.Lookup("log_bin"); filepath.IsAbs(name) {
 		d.logs = filepath.Dir(name)

@@ -106,3 +106,6 @@ func Includes(text string) []string {
 	}
 	return patterns
 }
+
+// SkipsLogs reports whether an option turns the binary logs off.
+func (l List) SkipsLogs() bool { return l.Has("skip_log_bin") || l.Has("disable_log_bin") }
