@@ -47,7 +47,7 @@ func (f *fixture) installAsInHandbook(t *testing.T, node string) {
 }
 
 // testInterruptedSetup kills holdfast-cluster prepare and setup after each change, and runs them
-// again. They must finish, and must then have nothing to do. A later setup prints the problems that
+// again. They must finish, and must then have nothing to do. A later setup fails with the problems that
 // check finds.
 func testInterruptedSetup(t *testing.T, f *fixture) {
 	if err := f.startNodes(t.Context()); err != nil {
@@ -63,10 +63,7 @@ func testInterruptedSetup(t *testing.T, f *fixture) {
 	f.waitHealthy(t, "db1")
 	f.waitSynced(t)
 	f.run(t, "db1", "sh", "-c", "printf '[mariadbd]\ninnodb_flush_log_at_trx_commit=2\n' > "+optionFile)
-	out := f.runWithTimeout(t, 2*defaultTimeout, "db1", "holdfast-cluster", "setup")
-	if !strings.Contains(out, "innodb_flush_log_at_trx_commit=2 can lose") || !strings.Contains(out, "problems found") {
-		t.Errorf("setup does not end with the problems that check finds:\n%s", out)
-	}
+	f.checkExit(t, "db1", 1, "holdfast-cluster setup", "innodb_flush_log_at_trx_commit=2 can lose", "problems found")
 	f.run(t, "db1", "rm", optionFile)
 	for _, action := range []string{"prepare", "setup"} {
 		if out := f.runWithTimeout(t, 2*defaultTimeout, "db1", "holdfast-cluster", action); !strings.Contains(out, "nothing to do") {
