@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -94,7 +95,9 @@ func (f *fixture) checkMigration(t *testing.T, migrate func(commands string)) {
 	f.runAction(t, "db3", false, "migrate", "--dry-run")
 	f.runAction(t, "db3", false, "migrate")
 	f.waitClusterStatus(t, "db2", verdict.OK, "would survive")
-	if found := f.runCheck(t.Context(), "db1"); !strings.Contains(found, "the cluster has the configuration of the settings") || strings.Contains(found, "holdfast-cluster migrate") {
+	// The remedy for a cluster without a store also ends with migrate.
+	found := regexp.MustCompile(`WARN +backup +Holdfast makes no backups.*`).ReplaceAllString(f.runCheck(t.Context(), "db1"), "")
+	if !strings.Contains(found, "the cluster has the configuration of the settings") || strings.Contains(found, "holdfast-cluster migrate") {
 		t.Errorf("check finds that the cluster is not migrated:\n%s", found)
 	}
 	if cib := f.run(t, "db1", "cibadmin", "--query", "--scope", "resources"); strings.Contains(cib, `name="password"`) || strings.Contains(cib, "hand_over") {
