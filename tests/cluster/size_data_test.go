@@ -56,6 +56,8 @@ func (r sizeRun) load(t *testing.T) {
 	sessions.Wait()
 	r.run(t, holder, "mount", "-o", "remount,barrier", "/var/lib/mysql")
 	must(t, errors.Join(errs...))
+	// An SST would replay DISCARD TABLESPACE from the redo log, and so delete the imported files.
+	r.runSQL(t, holder, "SET GLOBAL innodb_log_checkpoint_now = ON")
 	t.Log("the tables are created")
 	r.run(t, holder, "pcs", "node", "unstandby", "--all")
 	r.waitCalm(t, vip)
