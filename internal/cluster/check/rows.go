@@ -27,6 +27,7 @@ func (c *checker) checkEqualRows() {
 		c.unknownf("%s", missing[0])
 	}
 	var different []string
+	damaged := map[string][]string{} // tables by node
 	isOver := func() bool { return len(c.findings) > 0 || len(different) == namedTables }
 	equal, changing := 0, 0
 	for page, hasMore := 0, true; hasMore && !isOver(); page++ {
@@ -36,13 +37,22 @@ func (c *checker) checkEqualRows() {
 			if isOver() {
 				break
 			}
+			name, _ := sqltext.ParseTableName(table) // a node has quoted it
+			for node, sum := range suspects[table] {
+				if sum == state.Damaged {
+					damaged[node] = append(damaged[node], name.String())
+				}
+			}
 			if columns := c.differentColumns(table); len(columns) > 0 {
-				name, _ := sqltext.ParseTableName(table) // the nodes have parsed it
 				different = append(different, fmt.Sprintf("%s (%s)", name, some(columns, 3)))
 			} else {
 				changing++
 			}
 		}
+	}
+	for _, node := range slices.Sorted(maps.Keys(damaged)) {
+		c.wrongf("%s cannot read %s, which other nodes can; put that node in standby, delete grastate.dat in its data directory, and end the standby",
+			node, some(damaged[node], namedTables))
 	}
 	if len(different) > 0 {
 		c.wrongf(`the nodes have different values in %s, as after ADD COLUMN with a default such as UUID() or NOW(6); see "Different rows" in schema-changes.md`,

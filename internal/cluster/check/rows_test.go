@@ -31,7 +31,10 @@ func TestEqualRows(t *testing.T) {
 	}
 	answers := func(which string, answer *state.Samples) func(*machine) {
 		return func(m *machine) {
-			m.Sample = func(node string, _ state.Question) *state.Samples {
+			m.Sample = func(node string, q state.Question) *state.Samples {
+				if q == state.ColumnSamples(table) {
+					return &state.Samples{}
+				}
 				if node == which {
 					return answer
 				}
@@ -46,6 +49,7 @@ func TestEqualRows(t *testing.T) {
 		{"values that change all the time", "", cluster("2", "3"), ""},
 		{"a row with two values", "", cluster("2", "2", "2", "2", "1", "2"), ""},
 		{"locked on one node", "", answers("db3", &state.Samples{}), ""},
+		{"damaged on one node", "", answers("db3", &state.Samples{Sums: sums{table: state.Damaged}}), "db3 cannot read app.t, which other nodes can"},
 		{"an older release", "", answers("db3", nil), "- db3 does not report its rows: it needs"},
 		{"no answer of the server", "", answers("db1", &state.Samples{Error: "too slow"}), "- db1 does not report its rows: too slow"},
 		{"a stopped server", "", stops(state.MariaDB), "- db1 does not report its tables"},

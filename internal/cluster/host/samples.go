@@ -37,6 +37,8 @@ func (Machine) SampleTables(skip, count int) (sums map[string]string, hasMore bo
 			var sum rowsum.Sum
 			if sum, err = rowsum.ReadFirst(ctx, conn, table, columns, state.SampledRows); err == nil {
 				sums[table.Quoted()] = sum.Hashes
+			} else if isDamage(err) {
+				sums[table.Quoted()] = state.Damaged
 			}
 		}
 		if err != nil && !conn.IsRefusal(ctx, err) {
@@ -44,6 +46,12 @@ func (Machine) SampleTables(skip, count int) (sums map[string]string, hasMore bo
 		}
 	}
 	return sums, len(names) == count, nil
+}
+
+// isDamage reports whether an error means that the files of a table are missing or corrupt.
+func isDamage(err error) bool {
+	const engineFailed, tablespaceMissing, tablespaceDiscarded, tableCorrupt, notInEngine = 1030, 1812, 1814, 1877, 1932
+	return slices.Contains([]int{engineFailed, tablespaceMissing, tablespaceDiscarded, tableCorrupt, notInEngine}, mariadb.Number(err))
 }
 
 // SampleColumns implements [state.Source]. Each checksum includes the key, so that it matters which row has a value.

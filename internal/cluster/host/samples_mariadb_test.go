@@ -4,9 +4,12 @@ package host
 
 import (
 	"maps"
+	"os"
+	"path/filepath"
 	"slices"
 	"testing"
 
+	"holdfast/internal/cluster/state"
 	"holdfast/tests/executable"
 	"holdfast/tests/mariadbtest"
 )
@@ -60,5 +63,14 @@ func TestSampleTables(t *testing.T) {
 	}
 	if sums, err := (Machine{}).SampleColumns("`shöp`.`locked`"); len(sums) > 0 || err != nil {
 		t.Errorf("a locked table gives %q, %v", sums, err)
+	}
+
+	s.Query(t, "SET GLOBAL innodb_log_checkpoint_now = ON") // a recovery would need the file
+	s.Stop()
+	if files, _ := filepath.Glob(s.Directory + "/data/*/z.ibd"); len(files) != 1 || os.Remove(files[0]) != nil {
+		t.Fatalf("cannot delete the file of the table z: %q", files)
+	}
+	if s.Restart(t); read()["`shöp`.`z`"] != state.Damaged {
+		t.Errorf("without the file of the table z, the samples are %q", read())
 	}
 }

@@ -9,6 +9,9 @@ import (
 // rows that the table has, so the first ones show it.
 const SampledRows = 10
 
+// Damaged stands for the checksum of a table whose files are missing or corrupt.
+const Damaged = "damaged"
+
 // Samples has checksums of first rows: of one page of the tables, or of each column of one table.
 type Samples struct {
 	Error   string            `json:"error,omitempty"` // why the other fields are empty
