@@ -213,6 +213,11 @@ func (c *checker) checkSettings() {
 	c.wrong(c.TimingConflicts(plan.Links(c.Settings, c.o.Corosync()))...)
 }
 
+// newObservation returns an observation that reads each value again.
+func (c *checker) newObservation() *state.Observation {
+	return &state.Observation{Source: c.o.Source, Node: c.o.Node, IsRoot: c.o.IsRoot}
+}
+
 // hasServer reports whether the server of this node runs. If not, it adds that a part was not checked.
 func (c *checker) hasServer() bool {
 	isActive := c.o.Unit(state.MariaDB).IsActive()

@@ -94,7 +94,7 @@ func (c *checker) checkTransferAccount() {
 const KeysQuery = `SET SESSION lock_wait_timeout=5;
 SELECT CONCAT(TABLE_SCHEMA, '.', TABLE_NAME), ENGINE FROM information_schema.TABLES WHERE ` + state.IsUserTable + ` AND ENGINE = 'InnoDB' AND TABLE_TYPE <> 'SEQUENCE';
 SELECT DISTINCT CONCAT(TABLE_SCHEMA, '.', TABLE_NAME), 'PRI' FROM information_schema.COLUMNS
-WHERE TABLE_SCHEMA NOT IN ('mysql', 'sys', 'information_schema', 'performance_schema') AND COLUMN_KEY = 'PRI'`
+WHERE ` + state.IsUserDatabase + ` AND COLUMN_KEY = 'PRI'`
 
 func (c *checker) checkKeys() {
 	if !c.hasServer() {

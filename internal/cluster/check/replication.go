@@ -98,7 +98,7 @@ func (c *checker) checkTables() {
 func (c *checker) checkEqualData() {
 	databases, system := c.differentData(c.o)
 	if len(databases)+len(system) > 0 {
-		laterDatabases, laterSystem := c.differentData(&state.Observation{Source: c.o.Source, Node: c.o.Node, IsRoot: c.o.IsRoot})
+		laterDatabases, laterSystem := c.differentData(c.newObservation())
 		maps.DeleteFunc(databases, func(name, values string) bool { return laterDatabases[name] != values })
 		maps.DeleteFunc(system, func(name, values string) bool { return laterSystem[name] != values })
 	}

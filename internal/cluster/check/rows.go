@@ -75,10 +75,10 @@ func (c *checker) differentColumns(table string) []string {
 	return slices.Sorted(maps.Keys(suspects))
 }
 
-// compareSamples asks the nodes anew. equal counts the checksums that all nodes have, with the same value.
+// compareSamples reads new checksums from all nodes, and returns those that differ. equal is the number of tables or columns
+// for which all nodes report the same checksum.
 func (c *checker) compareSamples(q state.Question) (sums differingSums, equal int, hasMore bool) {
-	fresh := state.Observation{Source: c.o.Source, Node: c.o.Node, IsRoot: c.o.IsRoot}
-	reports, sums := fresh.Reports(q), differingSums{}
+	reports, sums := c.newObservation().Reports(q), differingSums{}
 	for _, node := range c.Names() {
 		s := cmp.Or(reports[node].Samples, &state.Samples{Error: state.NoReport})
 		if s.Error != "" {
