@@ -81,7 +81,7 @@ func (r *relay) cutIf(matches func(*link) bool) {
 
 func (r *relay) cutSessions() { r.cutIf(func(l *link) bool { return l.isSession }) }
 
-// onCommand calls do once, for the first command that has a text. With afterAnswer, it waits for the server's answer.
+// onCommand calls do once, for the first command that has a text. With afterAnswer, it waits until the server has run it.
 // The chunk of that moment is replaced by the result of do.
 func (r *relay) onCommand(text string, afterAnswer bool, do func(l *link, chunk []byte) []byte) (hasHappened *atomic.Bool) {
 	hasHappened = new(atomic.Bool)
@@ -90,12 +90,18 @@ func (r *relay) onCommand(text string, afterAnswer bool, do func(l *link, chunk 
 		if toServer && bytes.Contains(chunk, []byte(text)) {
 			found.CompareAndSwap(nil, l)
 		}
-		if found.Load() == l && toServer != afterAnswer && !hasHappened.Swap(true) {
+		if found.Load() == l && toServer != afterAnswer && (toServer || !announcesMore(chunk)) && !hasHappened.Swap(true) {
 			return do(l, chunk)
 		}
 		return chunk
 	})
 	return hasHappened
+}
+
+// announcesMore reports whether a chunk is the OK of one of several statements. The server sends it before it runs the next.
+func announcesMore(chunk []byte) bool {
+	ok, err := wire.ParseOK(chunk)
+	return err == nil && ok.Header == mysql.OK_HEADER && ok.Status&mysql.SERVER_MORE_RESULTS_EXISTS != 0
 }
 
 func cutLink(l *link, _ []byte) []byte {
