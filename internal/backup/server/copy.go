@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strconv"
 	"strings"
@@ -34,6 +35,9 @@ const ManifestFile = "holdfast-backup.json"
 // blockLimit is how long a backup may keep the server from committing. Usually this takes a second
 // or two.
 const blockLimit = 2 * time.Minute
+
+// mostCopyThreads leaves a large machine enough of its disk to apply the writes of the other nodes.
+const mostCopyThreads = 4
 
 // CopyData copies the data of the running server into dir with mariadb-backup, and adds the
 // manifest. base is the backup that the copy continues; the zero value means a full copy. CopyData
@@ -64,7 +68,8 @@ func (c Client) CopyData(ctx context.Context, dir string, l Layout, b *catalog.B
 		return err
 	}
 	defer stopProxy()
-	args := c.CommandOf("mariadb-backup", append(options, "--backup", "--galera-info", "--target-dir="+dir)...)
+	args := c.CommandOf("mariadb-backup", append(options, "--backup", "--galera-info", "--target-dir="+dir,
+		"--parallel="+strconv.Itoa(min(runtime.GOMAXPROCS(0), mostCopyThreads)))...)
 	if base.ID != "" {
 		args = append(args, "--incremental-lsn="+base.LSN)
 	}
