@@ -15,7 +15,7 @@ import (
 func TestShrinkPackets(t *testing.T) {
 	runtime.LockOSThread() // the thread and its namespace end with the test
 	if err := unix.Unshare(unix.CLONE_NEWNET); err != nil {
-		t.Skipf("only root can create a network namespace: %v", err)
+		t.Fatalf("create a network namespace: %v; run the test as root", err)
 	}
 	check := func(err error) {
 		t.Helper()

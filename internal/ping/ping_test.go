@@ -19,7 +19,7 @@ func TestLoopback(t *testing.T) {
 			}
 			c, err := Open(own)
 			if errors.Is(err, os.ErrPermission) {
-				t.Skip(err)
+				t.Fatalf("%v; run the test as root", err)
 			} else if err != nil {
 				t.Fatal(err)
 			}

@@ -62,7 +62,7 @@ func TestLogInAsOwner(t *testing.T) {
 
 func TestLogInAsOwnerWithoutName(t *testing.T) {
 	if os.Geteuid() != 0 {
-		t.Skip("only root can give a socket away")
+		t.Fatal("only root can give a socket away; run the test as root")
 	}
 	socket := serveLogin(t, "")
 	must(t, os.Chown(socket, 54321, -1))
