@@ -29,6 +29,7 @@ type file[T any] struct {
 	parse        func([]byte) (T, error)
 	content      []byte
 	value        atomic.Pointer[T]
+	err          error  // of the last read
 	problem      string // the last one that was logged
 }
 
@@ -50,22 +51,31 @@ func (f *file[T]) load() (bool, error) {
 	return true, nil
 }
 
-// reload reports whether the file is usable.
-func (f *file[T]) reload(log *slog.Logger) bool {
-	if info, err := os.Stat(f.path); err == nil && !info.Mode().IsRegular() {
-		return true // a pipe can only be read once
+// reload reads the file again, unless it is a pipe, which can only be read once.
+func (f *file[T]) reload(log *slog.Logger) {
+	if info, err := os.Stat(f.path); err == nil && !info.Mode().IsRegular() && !info.IsDir() {
+		return
 	}
-	isChanged, err := f.load()
-	if err != nil {
-		if f.problem != err.Error() {
-			log.Warn("the earlier content of a file stays in use", "error", err)
-		}
-		f.problem = err.Error()
-		return false
-	}
-	if f.problem = ""; isChanged {
+	var isChanged bool
+	if isChanged, f.err = f.load(); isChanged {
 		log.Info("read a changed file", "path", f.path)
 	}
+}
+
+// report logs a new problem of the file, and reports whether it has any.
+func (f *file[T]) report(log *slog.Logger) bool {
+	if f.err == nil {
+		f.problem = ""
+		return false
+	}
+	if f.problem != f.err.Error() {
+		message := "the earlier content of a file stays in use"
+		if f.value.Load() == nil {
+			message = "an account is left out until its file is repaired"
+		}
+		log.Warn(message, "error", f.err)
+	}
+	f.problem = f.err.Error()
 	return true
 }
 
@@ -90,55 +100,74 @@ func parseAuthorities(content []byte) (*x509.CertPool, error) {
 	return pool, nil
 }
 
-// Load reads the file with the authorities, and the option files of the accounts.
+// Load reads the file with the authorities, and the option files of the accounts. One usable account is enough:
+// Follow logs the other files, and reads them when they are repaired.
 func Load(authority string, accounts []string) (*Files, error) {
 	files := &Files{authority: &file[*x509.CertPool]{option: "--ca", path: authority, parse: parseAuthorities}}
 	if _, err := files.authority.load(); err != nil {
 		return nil, err
 	}
+	var problems []error
 	for _, path := range accounts {
 		f := &file[Account]{option: "--account", path: path, parse: ParseAccount}
-		if _, err := f.load(); err != nil {
-			return nil, err
-		}
-		user := f.value.Load().User
-		if _, isTaken := files.Lookup(user); isTaken {
-			return nil, fmt.Errorf("--account %s: an earlier file also has the user %s; give each account once", path, user)
+		if _, f.err = f.load(); f.err != nil {
+			problems = append(problems, f.err)
 		}
 		files.accounts = append(files.accounts, f)
 	}
+	if len(problems) > 0 && len(problems) == len(accounts) {
+		return nil, errors.Join(problems...)
+	}
+	files.hasProblems.Store(len(problems) > 0)
 	return files, nil
 }
 
-// Follow reads the files again every second, until ctx ends.
+// Follow logs the problems of the files, and reads the files again every second, until ctx ends.
 func (f *Files) Follow(ctx context.Context, log *slog.Logger) {
 	for ticks := time.Tick(time.Second); ; {
+		hasProblems := f.authority.report(log)
+		for _, account := range f.accounts {
+			hasProblems = account.report(log) || hasProblems
+		}
+		f.hasProblems.Store(hasProblems)
 		select {
 		case <-ctx.Done():
 			return
 		case <-ticks:
 		}
-		isUsable := f.authority.reload(log)
+		f.authority.reload(log)
 		for _, account := range f.accounts {
-			isUsable = account.reload(log) && isUsable
+			account.reload(log)
 		}
-		f.hasProblems.Store(!isUsable)
 	}
 }
 
-// HasProblems reports whether a file could not be read again.
+// HasProblems reports whether the last read of a file has failed.
 func (f *Files) HasProblems() bool { return f.hasProblems.Load() }
 
 // Authorities returns the authorities that may sign the certificate of a server.
 func (f *Files) Authorities() *x509.CertPool { return *f.authority.value.Load() }
 
-// Accounts returns all accounts, in the order of their files.
+// Accounts returns the usable accounts, in the order of their files. A user can occur with several passwords.
 func (f *Files) Accounts() []Account {
-	accounts := make([]Account, len(f.accounts))
-	for i, file := range f.accounts {
-		accounts[i] = *file.value.Load()
+	accounts := make([]Account, 0, len(f.accounts))
+	for _, file := range f.accounts {
+		if account := file.value.Load(); account != nil && !slices.Contains(accounts, *account) {
+			accounts = append(accounts, *account)
+		}
 	}
 	return accounts
+}
+
+// Passwords returns the different passwords of a user, in the order of their files.
+func (f *Files) Passwords(user string) []string {
+	var passwords []string
+	for _, account := range f.Accounts() {
+		if account.User == user {
+			passwords = append(passwords, account.Password)
+		}
+	}
+	return passwords
 }
 
 // Lookup returns the account of a user.
