@@ -1,16 +1,13 @@
 // Package wire reads and writes the packets of MariaDB's protocol. It decodes only logins and the ends of results.
 //
-// go-mysql frames the packets and encodes their values. ../DESIGN.md says why the buffers and the layouts of the
-// packets are here.
+// go-mysql encodes their values. ../DESIGN.md says why the buffers and the layouts of the packets are here.
 package wire
 
 import (
-	"errors"
 	"net"
 	"sync"
 
 	"github.com/go-mysql-org/go-mysql/mysql"
-	"github.com/go-mysql-org/go-mysql/packet"
 )
 
 // MaxChunk is the size of a chunk after which its packet goes on.
@@ -20,18 +17,10 @@ const (
 	headerSize = 4
 	idleSize   = 1 << 10
 	pooledSize = 64 << 10
+	copiedSize = pooledSize / 2 // of a large chunk that is added
 )
 
-// ErrTooLarge is the error for a packet above the reader's limit.
-var ErrTooLarge = errors.New("packet is too large")
-
-var errChunkEnds = errors.New("the chunk is complete")
-
-//nolint:gochecknoglobals // all connections share them
-var (
-	buffers = sync.Pool{New: func() any { return new([pooledSize]byte) }}
-	framers = sync.Pool{New: func() any { return &framer{Conn: packet.NewTLSConn(nil), read: []byte{}} }} // that kind has no read buffer
-)
+var buffers = sync.Pool{New: func() any { return new([pooledSize]byte) }} //nolint:gochecknoglobals // all connections share them
 
 func borrow() []byte { return buffers.Get().(*[pooledSize]byte)[:] } //nolint:errcheck,forcetypeassert // the pool has one type
 
@@ -41,55 +30,25 @@ func recycle(b []byte) {
 	}
 }
 
-// framer is the library's connection, with the last payload in each direction.
-type framer struct {
-	*packet.Conn
-	read, written []byte
-	limit         int
-	isChunk       bool // stop after the first chunk of a packet
-}
-
-// Write collects the payload that the library reads.
-func (f *framer) Write(p []byte) (int, error) {
-	if len(f.read)+len(p) > f.limit {
-		f.limit = -1
-		return 0, ErrTooLarge
-	}
-	if f.read = append(f.read, p...); f.isChunk && len(f.read) == MaxChunk {
-		return len(p), errChunkEnds
-	}
-	return len(p), nil
-}
-
-// buffered is a Conn as the library sees it. What it writes waits for Flush.
-type buffered struct{ *Conn }
-
-func (c buffered) Read(p []byte) (int, error) {
-	if err := c.fill(1); err != nil {
-		return 0, err
-	}
-	return c.Conn.Read(p)
-}
-
-func (c buffered) Write(p []byte) (int, error) {
-	if c.out == nil {
-		c.out = borrow()[:0]
-	}
-	c.out = append(c.out, p...)
-	return len(p), nil
-}
-
 // Conn is a connection with buffers, which it borrows only while it needs them. One goroutine uses it.
 type Conn struct {
 	net.Conn
-	Sequence byte // of the next chunk that is written
+	Sequence byte    // of the next chunk that is written
+	Budget   *Budget // counts the large packets that are read; nil for no limit
 
-	framer     *framer
 	in         []byte // in[start:end] is not read yet
 	start, end int
-	readErr    error // the library keeps only its text
+	reserved   int // for the last packet
+	reservedIn *Budget
 	out        []byte
+	tails      []tail
 	idle       [idleSize]byte
+}
+
+// tail is the part of a large chunk that is not copied. Flush writes it after out[:at].
+type tail struct {
+	at    int
+	bytes []byte
 }
 
 // NewConn returns c with buffers.
@@ -99,124 +58,83 @@ func NewConn(c net.Conn) *Conn {
 	return conn
 }
 
-// Read returns bytes that are already buffered first. TLS needs this, because it begins in the middle of a login.
-func (c *Conn) Read(p []byte) (int, error) {
-	if c.start == c.end {
-		return c.Conn.Read(p)
-	}
-	n := copy(p, c.in[c.start:c.end])
-	c.start += n
-	return n, nil
-}
-
-// fill reads until n bytes are buffered. It takes a large buffer when a read has filled the small one.
-func (c *Conn) fill(n int) error {
-	for c.end-c.start < n {
-		unread := c.in[c.start:c.end]
-		if c.end == idleSize && len(c.in) == idleSize {
-			c.in = borrow()
-		}
-		c.start, c.end = 0, copy(c.in, unread)
-		read, err := c.Conn.Read(c.in[c.end:])
-		if c.end += read; err != nil && c.end < n {
-			c.readErr = err
-			return err
-		}
-	}
-	return nil
-}
-
-func (c *Conn) borrowFramer() *framer {
-	if c.framer == nil {
-		c.framer = framers.Get().(*framer) //nolint:errcheck,forcetypeassert // the pool has one type
-		c.framer.Conn.Conn = buffered{c}
-	}
-	return c.framer
-}
-
-// ReadPacket returns the next packet of at most limit bytes. It is valid until the next read, or Release.
-func (c *Conn) ReadPacket(limit int) ([]byte, error) { return c.read(limit, false) }
-
-// ReadChunk is like ReadPacket, but returns the chunks of a packet one by one, so that a row of any size can stream.
-func (c *Conn) ReadChunk(limit int) ([]byte, error) { return c.read(limit, true) }
-
-func (c *Conn) read(limit int, isChunk bool) ([]byte, error) {
-	if err := c.fill(headerSize); err != nil { // an idle connection waits here, without a framer
-		return nil, err
-	}
-	header := c.in[c.start : c.start+headerSize]
-	if c.Sequence = header[3] + 1; int(mysql.FixedLengthInt(header[:3])) > limit { // without waiting for the payload
-		return nil, ErrTooLarge
-	}
-	// Any number can begin a packet: commands are sent without waiting, and a server that ends a session does not count.
-	f := c.borrowFramer()
-	f.Sequence, f.read, f.limit, f.isChunk, c.readErr = header[3], f.read[:0], limit, isChunk, nil
-	err := f.ReadPacketTo(f)
-	switch c.Sequence = f.Sequence; {
-	case err == nil, isChunk && len(f.read) == MaxChunk:
-		return f.read[:len(f.read):len(f.read)], nil
-	case f.limit < 0:
-		return nil, ErrTooLarge
-	case c.readErr != nil:
-		return nil, c.readErr
-	}
-	return nil, ErrMalformed
-}
-
-// Release gives back what the connection has borrowed, except for unread and pending bytes.
+// Release gives back what the connection has borrowed or reserved, except for unread and pending bytes. A connection
+// with a Budget needs this call at its end, too.
 func (c *Conn) Release() {
+	c.unreserve()
 	if c.start == c.end {
 		recycle(c.in)
 		c.in, c.start, c.end = c.idle[:], 0, 0
 	}
-	if f := c.framer; f != nil {
-		if c.framer, f.Conn.Conn = nil, nil; cap(f.read) > pooledSize || cap(f.written) > pooledSize {
-			f.read, f.written = []byte{}, nil
-		}
-		framers.Put(f)
+}
+
+func (c *Conn) add(p ...byte) {
+	if c.out == nil {
+		c.out = borrow()[:0]
 	}
+	c.out = append(c.out, p...)
 }
 
-func (c *Conn) add(payload []byte) {
-	f := c.borrowFramer()
-	f.Sequence, f.written = c.Sequence, append(append(f.written[:0], make([]byte, headerSize)...), payload...)
-	_ = f.WritePacket(f.written) // buffered.Write cannot fail
-	c.Sequence = f.Sequence
-}
+func (c *Conn) addSize(n int) { c.add(byte(n), byte(n>>8), byte(n>>16)) } //nolint:gosec // three bytes, by the protocol
 
-// AddChunk adds a chunk to what Flush writes.
+// AddChunk adds a chunk to what Flush writes. One above 64 KiB is not copied, so it must not change until then. A read
+// never uses the memory of such a chunk again.
 func (c *Conn) AddChunk(chunk []byte) {
-	if c.add(chunk); len(chunk) == MaxChunk { // the library has ended the packet with an empty chunk
-		c.out = c.out[:len(c.out)-headerSize]
-		c.Sequence--
+	c.addSize(len(chunk))
+	c.add(c.Sequence)
+	c.Sequence++
+	if len(chunk) <= pooledSize {
+		c.add(chunk...)
+		return
 	}
+	c.add(chunk[:copiedSize]...)
+	c.tails = append(c.tails, tail{at: len(c.out), bytes: chunk[copiedSize:]})
 }
 
 // AddCommand adds a packet of any size that begins an exchange.
 func (c *Conn) AddCommand(command []byte) {
 	c.Sequence = 0
-	for ; len(command) >= MaxChunk; command = command[MaxChunk:] { // so that only one chunk is copied at a time
+	for ; len(command) >= MaxChunk; command = command[MaxChunk:] {
 		c.AddChunk(command[:MaxChunk])
 	}
 	c.AddChunk(command)
 }
 
-// Pending returns the bytes that Flush would write. The caller may change them.
+// Pending returns the bytes that Flush would write, but only the first 32 KiB of each chunk above 64 KiB. The caller may
+// change them.
 func (c *Conn) Pending() []byte { return c.out }
+
+// PendingSize returns how many bytes Flush would write.
+func (c *Conn) PendingSize() int {
+	size := len(c.out)
+	for _, t := range c.tails {
+		size += len(t.bytes)
+	}
+	return size
+}
 
 // Discard drops the pending bytes.
 func (c *Conn) Discard() {
 	recycle(c.out)
-	c.out = nil
+	c.out, c.tails = nil, nil
 }
 
 // Flush writes the pending bytes.
 func (c *Conn) Flush() error {
-	if len(c.out) == 0 {
+	defer c.Discard()
+	written := 0
+	for _, t := range c.tails {
+		for _, part := range [][]byte{c.out[written:t.at], t.bytes} {
+			if _, err := c.Write(part); err != nil {
+				return err
+			}
+		}
+		written = t.at
+	}
+	if written == len(c.out) {
 		return nil
 	}
-	_, err := c.Write(c.out)
-	c.Discard()
+	_, err := c.Write(c.out[written:])
 	return err
 }
 
