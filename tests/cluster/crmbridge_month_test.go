@@ -34,7 +34,7 @@ func testMonthlyReport(t *testing.T, f *fixture) {
 	for _, node := range nodes {
 		f.run(t, node, "sh", "-c", "dpkg --purge --force-depends holdfast-crmbridge; "+vacuumJournal)
 	}
-	install(buildOldPackages(t, "holdfast-crmbridge")[0], nodes...)
+	install(buildPackagesOf(t, olderCommit, "holdfast-crmbridge")[0], nodes...)
 	first := f.recordFailover(t)
 
 	t.Log("db3 still has the released crmbridge")

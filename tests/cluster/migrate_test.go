@@ -18,7 +18,7 @@ import (
 
 const (
 	settingsFile = "/etc/holdfast/cluster.conf"
-	// deleteOldKeys deletes the lines whose absence meant another value in oldCommit.
+	// deleteOldKeys deletes the lines whose absence meant another value in olderCommit.
 	deleteOldKeys = `sed -i -E '/^(HAND_OVER|DRAIN_TIMEOUT|TOLERATED_PAUSE|EARLY_TAKEOVER|ALLOW_NON_INNODB|ENCRYPTION)=/d' ` + settingsFile
 	// printApplied prints the parameters of the agents, Corosync's running token timeout and the mode of the server.
 	printApplied = `for name in galera:tolerated_pause vip:early_takeover vip:drain_timeout; do
@@ -28,14 +28,14 @@ const (
 		mariadb -N -B -e 'SELECT @@wsrep_mode'`
 )
 
-// startOldCluster creates a cluster with the packages of oldCommit, after a script has edited its settings. It then
+// startOldCluster creates a cluster with the packages of olderCommit, after a script has edited its settings. It then
 // installs the present packages while chaos writes, which must change nothing.
 func startOldCluster(t *testing.T, edit string) *fixture {
 	t.Helper()
 	f := newFixture(t)
 	present := f.options.Debs
 	f.options.State, f.options.Suite = labDirectory(t), os.Getenv("SUITE")
-	f.options.Debs = buildOldPackages(t, "holdfast-agents", "holdfast-cluster")
+	f.options.Debs = buildPackagesOf(t, olderCommit, "holdfast-agents", "holdfast-cluster")
 	if err := f.startNodes(t.Context()); err != nil {
 		t.Fatal(err)
 	}

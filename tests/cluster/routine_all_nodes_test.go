@@ -228,8 +228,7 @@ func testEncryptAndRekeyAll(t *testing.T, f *fixture) {
 	f.checkNoFailedActions(t)
 }
 
-// testOldAndNewProgram installs holdfast-cluster of the last release on one node. It knows only the settings of its own
-// example.
+// testOldAndNewProgram installs holdfast-cluster of the last release on one node.
 func testOldAndNewProgram(t *testing.T, f *fixture) {
 	holder, others := f.holder(t)
 	old := others[0]
@@ -237,8 +236,7 @@ func testOldAndNewProgram(t *testing.T, f *fixture) {
 	if err := f.CopyToNode(t.Context(), old, buildOldPackages(t, "holdfast-cluster")[0], "/var/tmp/old.deb"); err != nil {
 		t.Fatal(err)
 	}
-	f.changeNode(t, old, "sed -i.new /^FRESH_READS=/d /etc/holdfast/cluster.conf; dpkg --install /var/tmp/old.deb; systemctl stop holdfast-cluster",
-		"mv /etc/holdfast/cluster.conf.new /etc/holdfast/cluster.conf; systemctl start holdfast-cluster")
+	f.changeNode(t, old, "dpkg --install /var/tmp/old.deb; systemctl stop holdfast-cluster", "systemctl start holdfast-cluster")
 	f.checkError(t, holder, old+" has the old holdfast-cluster", "holdfast-cluster", "upgrade", "--all")
 	f.run(t, old, "systemctl", "start", "holdfast-cluster")
 	f.runRollingChange(t, runOnce, `if [ "$(uname -n)" = `+holder+` ]; then holdfast-cluster upgrade --all; fi`)

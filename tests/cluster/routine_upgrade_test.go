@@ -14,8 +14,12 @@ import (
 	"holdfast/tests/lab"
 )
 
-// oldCommit is the commit of the last release, from which the tests upgrade.
-const oldCommit = "6fc590d1"
+const (
+	// oldCommit is the commit of the last release, from which the tests upgrade.
+	oldCommit = "1cb452ee"
+	// olderCommit is that of 0.2. Its settings have other defaults, and its crmbridge keeps no files.
+	olderCommit = "6fc590d1"
+)
 
 // upgradeCases upgrade the packages of this project.
 func upgradeCases() []routineCase {
@@ -31,13 +35,19 @@ func upgradeCases() []routineCase {
 	}
 }
 
-// buildOldPackages builds the packages of oldCommit in build, unless they are there, and returns
-// the paths of those with these names.
+// buildOldPackages returns the paths of some packages of oldCommit.
 func buildOldPackages(t *testing.T, names ...string) []string {
+	t.Helper()
+	return buildPackagesOf(t, oldCommit, names...)
+}
+
+// buildPackagesOf builds the packages of a commit in build, unless they are there, and returns
+// the paths of those with these names.
+func buildPackagesOf(t *testing.T, commit string, names ...string) []string {
 	t.Helper()
 	buildDirLock.Lock()
 	defer buildDirLock.Unlock()
-	out, err := filepath.Abs("../../build/deb-" + oldCommit)
+	out, err := filepath.Abs("../../build/deb-" + commit)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -57,23 +67,19 @@ func buildOldPackages(t *testing.T, names ...string) []string {
 		_ = exec.Command("git", "worktree", "remove", "--force", source).Run()
 	})
 	for _, command := range [][]string{
-		{"git", "worktree", "add", "--detach", source, oldCommit},
+		{"git", "worktree", "add", "--detach", source, commit},
 		{filepath.Join(source, "packaging/build-deb"), out},
 	} {
 		if output, err := exec.CommandContext(t.Context(), command[0], command[1:]...).CombinedOutput(); err != nil {
-			t.Fatalf("build the packages of %s, which needs the whole history of the repository: %v\n%s", oldCommit, err, output)
+			t.Fatalf("build the packages of %s, which needs the whole history of the repository: %v\n%s", commit, err, output)
 		}
 	}
 	debs := find()
 	if len(debs) != len(names) {
-		t.Fatalf("the build of %s has the packages %v, want %v", oldCommit, debs, names)
+		t.Fatalf("the build of %s has the packages %v, want %v", commit, debs, names)
 	}
 	return debs
 }
-
-// withOldHolder is the option of chaos while a node of oldCommit can have the floating IP. That release lets the statements
-// of a closed connection commit late, so only the acknowledged writes are verified.
-const withOldHolder = "--inserts-only"
 
 // replaceByOldCluster replaces the lab by one with the packages of oldCommit.
 func (f *fixture) replaceByOldCluster(t *testing.T) {
@@ -90,7 +96,7 @@ func (f *fixture) replaceByOldCluster(t *testing.T) {
 // cut before the upgrade of the last one.
 func testAgentsUpgrade(t *testing.T, f *fixture, powerCut bool) {
 	f.replaceByOldCluster(t)
-	client := f.startClient(t, withOldHolder)
+	client := f.startClient(t)
 	defer func() {
 		ctx := context.WithoutCancel(t.Context())
 		repairErr := f.restoreHealth(ctx, t)
@@ -133,7 +139,7 @@ func testAgentsUpgrade(t *testing.T, f *fixture, powerCut bool) {
 // with a reboot of one node, and then from files, with the commands of the guide.
 func testHoldfastUpgrade(t *testing.T, f *fixture) {
 	f.replaceByOldCluster(t)
-	f.client = f.startClient(t, withOldHolder)
+	f.client = f.startClient(t)
 	defer f.stopClient(t)
 	packages, nodes := []string{"holdfast-agents", "holdfast-cluster"}, lab.NodeNames()
 	for _, node := range nodes {
@@ -171,8 +177,6 @@ func testHoldfastUpgrade(t *testing.T, f *fixture) {
 		}
 	})
 	f.checkMigration(t, func(commands string) { t.Log(f.runWithTimeout(t, 4*defaultTimeout, "db1", "sh", "-ec", commands)) })
-	f.stopClient(t)
-	f.client = f.startClient(t)
 	f.measurePlannedMove(t)
 	checkUpgrade("after the commands of the guide", func(holder string, others []string) {
 		for _, node := range append(others, holder) {
