@@ -63,17 +63,41 @@ func TestReadmeListsEachPage(t *testing.T) {
 	}
 }
 
+// TestPackagesInstallEachPage: an operator on a node has only the pages that a package installs.
+func TestPackagesInstallEachPage(t *testing.T) {
+	t.Parallel()
+	var installed []string
+	for _, list := range findFiles(t, "../debian/*.docs") {
+		installed = append(installed, strings.Fields(readText(t, list))...)
+	}
+	for _, page := range findFiles(t, "../docs/*.md") {
+		if !slices.Contains(installed, "docs/"+filepath.Base(page)) {
+			t.Errorf("no file debian/*.docs lists %s", page)
+		}
+	}
+}
+
 // TestReadmeRepeatsCurrentFigures: make evidence replaces the table in performance.md, but not the rows that the README
 // repeats.
 func TestReadmeRepeatsCurrentFigures(t *testing.T) {
 	t.Parallel()
 	readme, page := readText(t, "../README.md"), readText(t, "../docs/performance.md")
-	rows := regexp.MustCompile("(?m)^\\|.*\\((`[a-z-]+`)\\) (\\| [0-9.]+ s \\| [0-9.]+ s \\|)$").FindAllStringSubmatch(readme, -1)
-	if len(rows) == 0 {
-		t.Error("README.md has no table with figures")
+	row := regexp.MustCompile("(?m)^\\|.*\\((`[a-z-]+`)\\) \\| (small|[0-9.]+ GB) \\| (\\d+) \\| ([0-9.]+ s) \\|$")
+	rows := row.FindAllStringSubmatch(readme, -1)
+	if len(rows) == 0 || len(rows) != strings.Count(readme, " s |\n") {
+		t.Errorf("%d rows of figures in README.md name their fault, database and runs; want all", len(rows))
 	}
 	for _, row := range rows {
-		if !regexp.MustCompile(`\| ` + row[1] + ` \| \d+ ` + regexp.QuoteMeta(row[2])).MatchString(page) {
+		fault, database, runs, longest := row[1], row[2], row[3], regexp.QuoteMeta(row[4])
+		// Only the campaign repeats a fault. Its row has the runs, the median and the longest interruption.
+		source := `\| ` + fault + ` \| ` + runs + ` \| [0-9.]+ s \| ` + longest + ` \|`
+		switch {
+		case database != "small" && runs == "1":
+			source = `The database has ` + regexp.QuoteMeta(database) + `(?s:.*)\n\| ` + fault + ` \|[^|]+\|[^|]+\| ` + longest + ` \|\n`
+		case runs == "1":
+			source += `|\| ` + fault + ` \| ` + longest + ` \|\n`
+		}
+		if !regexp.MustCompile(source).MatchString(page) {
 			t.Errorf("README.md has other figures than performance.md: %s", row[0])
 		}
 	}
