@@ -150,8 +150,8 @@ func (a *agent) admitReplicas(ctx context.Context, req *ocf.Request, isLagging b
 	}
 }
 
-// prepareSessions sets whether new sessions wait. It also ends those that an earlier action could not end. The caller has
-// the lock of the server.
+// prepareSessions sets whether new sessions wait, and the signal for holdfast-proxy. It also ends the sessions that an earlier
+// action could not end. The caller has the lock of the server.
 func (a *agent) prepareSessions(ctx context.Context, mustWait bool) error {
 	if mustWait && a.admission.HasWaits() && !a.admission.IsFormerWriter() {
 		return nil // the server may have no free connection
@@ -168,7 +168,11 @@ func (a *agent) prepareSessions(ctx context.Context, mustWait bool) error {
 			return err
 		}
 	}
-	return conn.SetWaits(mustWait)
+	if err := conn.SetWaits(mustWait); err != nil {
+		return err
+	}
+	_, err = conn.SignalServing("")
+	return admission.UnlessRefusal(err)
 }
 
 // hasAddressForWriting reports whether this node is the holder.

@@ -5,6 +5,8 @@ import (
 	"net/netip"
 	"time"
 
+	"holdfast/agents/internal/admission"
+	"holdfast/agents/internal/floating"
 	"holdfast/agents/ipaddr2/plan"
 	"holdfast/ocf"
 )
@@ -26,12 +28,10 @@ func limitWait(ctx context.Context, limit time.Duration) (context.Context, conte
 	return context.WithTimeout(ctx, limit)
 }
 
-// drain lets the open transactions of the clients of the floating IP finish before a planned move. It returns the
-// connections that it has ended meanwhile, whose clients still need a reset. It only
-// logs errors, because stop has to continue.
-func (a *agent) drain(ctx context.Context, req *ocf.Request, s settings) (ended []connection) {
+// mayDrain reports whether the stop is a planned move that waits for open transactions.
+func (a *agent) mayDrain(ctx context.Context, req *ocf.Request, s settings) bool {
 	if s.drain == 0 {
-		return nil
+		return false
 	}
 	err := a.server.CheckPrimary()
 	if err == nil {
@@ -39,6 +39,18 @@ func (a *agent) drain(ctx context.Context, req *ocf.Request, s settings) (ended 
 	}
 	if err != nil {
 		req.Log.Info("not waiting for open transactions", "reason", err)
+	}
+	return err == nil
+}
+
+// drain lets the open transactions of the clients of the floating IP finish before a planned move. It returns the
+// connections that it has ended meanwhile, whose clients still need a reset. It only
+// logs errors, because stop has to continue.
+func (a *agent) drain(ctx context.Context, req *ocf.Request, s settings) (ended []connection) {
+	if err := a.signalLeaving(ctx, req, s); err != nil {
+		if !admission.IsAbsent(err) {
+			req.Log.Warn("not waiting for open transactions", "error", err)
+		}
 		return nil
 	}
 	if err := a.endUnusedSessions(ctx, s.wanted.IP); err != nil {
@@ -78,6 +90,30 @@ func (a *agent) drain(ctx context.Context, req *ocf.Request, s settings) (ended 
 	}
 	req.Log.Info("transactions that are still open are rolled back", "address", ip, "count", countOpen(mustWait))
 	return ended
+}
+
+// lockLeaving protects the signal of signalLeaving until the action ends.
+func (a *agent) lockLeaving(ctx context.Context, req *ocf.Request) (unlock func()) {
+	if floating.IsForReading(req.Resource()) {
+		return func() {}
+	}
+	return a.admission.LockLeaving(ctx)
+}
+
+// signalLeaving precedes the first session that a drain ends. The node still answers then, so holdfast-proxy would take
+// that end for the KILL of an administrator.
+func (a *agent) signalLeaving(ctx context.Context, req *ocf.Request, s settings) error {
+	if floating.IsForReading(req.Resource()) {
+		return nil
+	}
+	ctx, cancel := limitWait(ctx, min(s.drain, a.serverTimeout))
+	defer cancel()
+	conn, err := a.admission.Open(ctx)
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	return admission.UnlessRefusal(conn.SignalLeaving())
 }
 
 // endUnusedSessions ends the unused sessions of large connection pools while the node still serves all other clients. The

@@ -24,6 +24,7 @@ import (
 	"holdfast/agents/internal/admission"
 	"holdfast/internal/mariadb"
 	"holdfast/internal/mariadb/servertest"
+	"holdfast/internal/movesignal"
 	"holdfast/ocf"
 )
 
@@ -179,9 +180,13 @@ func TestDrain(t *testing.T) {
 			reader := c.open(t, c.address, "BEGIN", "SELECT * FROM t")
 			idle := c.open(t, c.address)
 			direct := c.open(t, "192.168.144.1:3307", "BEGIN", "INSERT INTO t VALUES (3)")
+			before := c.signal(t)
 			stopped := c.stopInBackground(t)
 
 			c.waitSessions(t, 3, "TRUE") // the idle client cannot begin a transaction any more
+			if c.repairSignal(t, before); c.signal(t) != movesignal.Leaving {
+				t.Errorf("the drain has ended a session with the signal %q", c.signal(t))
+			}
 			if _, err := c.dial(t, c.address); !errors.Is(err, syscall.ECONNREFUSED) {
 				t.Errorf("a new connection is not refused: %v", err)
 			}
@@ -196,6 +201,9 @@ func TestDrain(t *testing.T) {
 			}
 			if out := <-stopped; !strings.Contains(out, "open transactions have finished") || strings.Contains(out, "could not") {
 				t.Errorf("stop has logged: %s", out)
+			}
+			if after := c.signal(t); !before.IsServing() || !after.IsServing() || after == before {
+				t.Errorf("the signal was %q before the stop, and is %q after it", before, after)
 			}
 			if direct.exec("COMMIT") == nil {
 				t.Error("the client of the node's own address, such as a load balancer, has committed after the stop")

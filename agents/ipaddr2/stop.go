@@ -41,7 +41,8 @@ func (a *agent) stop(ctx context.Context, req *ocf.Request) (ocf.Code, error) {
 	var ended []connection
 	if steps := plan.StopSteps(s.wanted.IP, s.wanted.Link, network); len(steps) > 0 {
 		link, hadClients = steps[0].Address.Link, true
-		if isFollowing {
+		if isFollowing && a.mayDrain(ctx, req, s) {
+			defer a.lockLeaving(ctx, req)()
 			ended = a.drain(ctx, req, s)
 		}
 		if err := a.removeAddress(ctx, req, s, steps); err != nil {

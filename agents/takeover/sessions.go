@@ -9,6 +9,7 @@ import (
 	"holdfast/agents/internal/admission"
 	"holdfast/agents/internal/floating"
 	"holdfast/agents/takeover/decide"
+	"holdfast/internal/movesignal"
 )
 
 const (
@@ -27,6 +28,7 @@ type sessionKeeper struct {
 	hasServer     atomic.Bool                            // a server has reported a view, and still runs
 	isStarting    bool                                   // it did not listen yet at the last check
 	requests      chan chan struct{}                     // each is closed after the next check
+	signal        movesignal.Signal                      // the last one with which the server has served
 	problem       lastMessage
 }
 
@@ -81,8 +83,8 @@ func (k *sessionKeeper) run(ctx context.Context) {
 	}
 }
 
-// adjust sets whether new sessions wait, and ends those of a former writer. It reports whether this node is a holder whose
-// clients still wait.
+// adjust sets whether new sessions wait, ends those of a former writer, and repairs the signal for holdfast-proxy. It reports
+// whether this node is a holder whose clients still wait.
 func (k *sessionKeeper) adjust(ctx context.Context, hasCaughtUp func() bool) (isBehind bool) {
 	k.isStarting = false
 	c, server := k.configuration.Load(), k.database.Server
@@ -104,7 +106,9 @@ func (k *sessionKeeper) adjust(ctx context.Context, hasCaughtUp func() bool) (is
 		if server.IsFormerWriter() {
 			err = errors.Join(err, conn.EndWriterSessions(ctx))
 		}
-		return err
+		var signalErr error
+		k.signal, signalErr = conn.SignalServing(k.signal)
+		return errors.Join(err, signalErr)
 	})
 	k.isStarting = k.hasServer.Load() && admission.IsAbsent(err)
 	if err == nil || errors.Is(err, errNoConnection) {

@@ -1,7 +1,7 @@
 // Package admission decides what the sessions of this node's server may do, as the node gets and loses a floating IP.
 // New sessions wait for the writes of other nodes unless the node is the only writer (waits.go). The sessions of a node
-// that was the writer end (sessions.go). ocf:holdfast:IPaddr2 does this when it changes an address, and
-// holdfast-takeover.service at all other times. agents/ipaddr2/DESIGN.md has the argument.
+// that was the writer end (sessions.go), and holdfast-proxy can read why (signal.go). ocf:holdfast:IPaddr2 does this when it
+// changes an address, and holdfast-takeover.service at all other times. agents/ipaddr2/DESIGN.md has the argument.
 package admission
 
 import (

@@ -9,6 +9,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"holdfast/internal/movesignal"
 )
 
 // formerWriterFile exists from when the node gives up an address for writing until the sessions of that time are killed.
@@ -27,8 +29,14 @@ func (s Server) IsFormerWriter() bool {
 // address, and each of these sessions would go on reading without a wait. If new sessions must wait, call
 // [Conn.SetWaits] first. The caller must have the lock.
 func (c *Conn) EndWriterSessions(ctx context.Context) error {
+	if err := UnlessRefusal(c.SignalLeaving()); err != nil {
+		return err
+	}
 	killed, err := c.kill(ctx, func(netip.AddrPort) bool { return true })
 	if err != nil {
+		return err
+	}
+	if err := UnlessRefusal(c.signal(movesignal.Serving())); err != nil {
 		return err
 	}
 	return errors.Join(c.server.removeFile(formerWriterFile), c.awaitCommits(killed))

@@ -27,6 +27,15 @@ func Lock(ctx context.Context, path string) (unlock func()) {
 	}
 }
 
+// TryLock is [Lock] without a wait. isLocked is false only if another process has the lock.
+func TryLock(path string) (unlock func(), isLocked bool) {
+	unlock, err := tryLock(path)
+	if err != nil {
+		return func() {}, !errors.Is(err, flock.ErrLocked)
+	}
+	return unlock, true
+}
+
 // tryLock locks a file that exists only while it is locked. It returns flock.ErrLocked if another process has it.
 func tryLock(path string) (unlock func(), err error) {
 	file, err := flock.Open(path, 0)
