@@ -37,11 +37,14 @@ func TestAlertRules(t *testing.T) {
 	type object = map[string]any
 	const commit, survive, always, never, off = "ha_cluster_can_commit", "ha_cluster_survives_loss", "1x300", "0x300", "1x3 stale"
 	const later = "1x3 0x300"
+	const reaches, files, once = "p holdfast_proxy_cluster_up", "p holdfast_proxy_files_ok", "0x3 1x300"
+	const pinned = `p holdfast_proxy_pinned_sessions ,reason="named_lock"`
+	const ended = `p holdfast_proxy_sessions_ended_total ,reason="named_lock"`
 	rules, err := filepath.Abs(rulesFile)
 	if err != nil {
 		t.Fatal(err)
 	}
-	// A series is "INSTANCES METRIC LABELS".
+	// A series is "INSTANCES METRIC LABELS". The instance p is a proxy.
 	lost := func(instances string) map[string]string {
 		return map[string]string{instances + " up": later, instances + " " + commit: off, instances + " " + survive: off}
 	}
@@ -82,13 +85,31 @@ func TestAlertRules(t *testing.T) {
 		{"disk at 80%", "2m", disk("20"), "DiskFillsUp:warning"},
 		{"disk at 95%", "2m", disk("5"), "DiskFillsUp:warning DiskAlmostFull:critical"},
 		{"backup", "20m", map[string]string{"123 ha_cluster_backup_cluster_problems": always}, "BackupProblem:warning"},
+		{"healthy proxy", "70m", map[string]string{"p up": always, reaches: always, files: always, pinned: never, ended: always}, ""},
+		{"proxy in a failover", "2m", map[string]string{reaches: "1x3 0x4 1x10"}, ""},
+		{"proxy is cut off", "4m", map[string]string{reaches: later}, "ProxyCutOff:critical"},
+		{"proxy in an outage", "4m", map[string]string{reaches: later, "123 " + commit: later}, "Outage:critical"},
+		{"proxy restarts", "6m", map[string]string{"p up": "1x3 0x4 1x30", ended: "5x3 _x5 0x30"}, ""},
+		{"proxy is off", "10m", map[string]string{"p up": later}, "ProxySilent:warning"},
+		{"file of a proxy", "10m", map[string]string{files: later}, "ProxyFileProblem:warning"},
+		{"migrations with a lock", "40m", map[string]string{pinned: strings.Repeat("0 1x20 ", 10)}, ""},
+		{"pinned pool", "40m", map[string]string{pinned: "0 10x300"}, "ProxyPinnedSessions:warning"},
+		{"ended session", "2m", map[string]string{ended: once}, "ProxyEndedSessions:warning"},
+		{"ended session, later", "20m", map[string]string{ended: once}, ""},
+		{"KILL", "2m", map[string]string{`p holdfast_proxy_sessions_ended_total ,reason="ended_by_server"`: once}, ""},
+		{"unmarked write", "2m", map[string]string{"p holdfast_proxy_unmarked_writes_total": once}, "ProxyUnmarkedWrites:warning"},
+		{"memory", "2m", map[string]string{"p holdfast_proxy_refused_for_memory_total": once}, "ProxyShortOfMemory:warning"},
 	} {
 		series := map[string]string{}
 		for i, source := range []map[string]string{{"123 up": always, "123 " + commit: always, "123 " + survive: always}, test.series} {
 			for name, values := range source {
 				words := append(strings.Fields(name), "")
 				for _, n := range words[0] {
-					series[fmt.Sprintf(`%s{job="holdfast",cluster="a",instance="db%c",rack="%[2]c"%s}`, words[1], n, words[2])] = values
+					job := "holdfast"
+					if n == 'p' {
+						job = "holdfast-proxy"
+					}
+					series[fmt.Sprintf(`%s{job=%q,cluster="a",instance="db%c",rack="%[3]c"%s}`, words[1], job, n, words[2])] = values
 					if i == 0 { // a healthy cluster in the same job must hide nothing
 						series[fmt.Sprintf(`%s{job="holdfast",cluster="b",instance="other%c"}`, words[1], n)] = values
 					}

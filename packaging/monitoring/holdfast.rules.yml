@@ -1,5 +1,5 @@
-# Alert rules for Prometheus; monitoring.md explains how to use them. They expect the job name holdfast. If the job has
-# several clusters, give their targets the label cluster.
+# Alert rules for Prometheus; monitoring.md explains how to use them. They expect the job name holdfast for the nodes,
+# and holdfast-proxy for the proxies. If a job has several clusters, give their targets the label cluster.
 #
 # severity: critical should wake somebody up. A warning can wait for the morning.
 groups:
@@ -106,3 +106,58 @@ groups:
         annotations:
           summary: The cluster has had a warning for an hour.
           description: Run holdfast-cluster status.
+
+  # Without a proxy, these series do not exist, and nothing fires.
+  - name: holdfast-proxy
+    rules:
+      # An outage of the cluster has already paged.
+      - alert: HoldfastProxyCutOff
+        expr: >-
+          min by (job, cluster, instance) (holdfast_proxy_cluster_up) == 0
+          unless on (cluster) ALERTS{alertname="HoldfastOutage", alertstate="firing"}
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: The proxy {{ $labels.instance }} reaches no node, so its clients cannot commit.
+          description: journalctl -u holdfast-proxy there has the cause. Check the network to the floating IP, the authority, and the accounts.
+      - alert: HoldfastProxySilent
+        expr: max by (job, cluster, instance) (up{job="holdfast-proxy"}) == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: The proxy {{ $labels.instance }} does not answer.
+          description: Check holdfast-proxy.service there, and its option --metrics.
+      - alert: HoldfastProxyFileProblem
+        expr: min by (job, cluster, instance) (holdfast_proxy_files_ok) == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: The proxy {{ $labels.instance }} cannot use a file of --ca or --account.
+          description: journalctl -u holdfast-proxy there names the file and the remedy. Repair the file before the proxy restarts.
+      # A migration or a job with a lock pins a session for some minutes. A driver or a pool pins it for good.
+      - alert: HoldfastProxyPinnedSessions
+        expr: max by (job, cluster, instance, reason) (holdfast_proxy_pinned_sessions) > 0
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: A failover would end {{ $value }} sessions of the proxy {{ $labels.instance }}, for the reason {{ $labels.reason }}.
+          description: journalctl -u holdfast-proxy there names the first statement of this kind. holdfast-proxy(8) explains the reasons.
+      # A KILL or a timeout of the server also ends a session without the proxy.
+      - alert: HoldfastProxyEndedSessions
+        expr: sum by (job, cluster, instance, reason) (increase(holdfast_proxy_sessions_ended_total{reason!="ended_by_server"}[15m])) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: The proxy {{ $labels.instance }} has ended sessions, for the reason {{ $labels.reason }}.
+          description: journalctl -u holdfast-proxy there names each session. holdfast-proxy(8) explains the reasons.
+      - alert: HoldfastProxyUnmarkedWrites
+        expr: sum by (job, cluster, instance) (increase(holdfast_proxy_unmarked_writes_total[15m])) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: The proxy {{ $labels.instance }} has passed on writes that a failover would have left in doubt.
+          description: The server has refused the row that the proxy adds to a commit. Unless it is read-only, run holdfast-cluster setup.
+      - alert: HoldfastProxyShortOfMemory
+        expr: sum by (job, cluster, instance) (increase(holdfast_proxy_refused_for_memory_total[15m])) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: The proxy {{ $labels.instance }} has refused clients at its limit of memory.
+          description: Look for very large statements, or for many logins at once. holdfast-proxy(8) has the limits.

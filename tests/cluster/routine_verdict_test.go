@@ -127,7 +127,7 @@ func (f *fixture) waitSeries(t *testing.T, query string) {
 	})
 }
 
-// checkDashboard waits for a result in each panel about the present state.
+// checkDashboard waits for a result in each panel about the present state of the nodes.
 func (f *fixture) checkDashboard(t *testing.T) {
 	t.Helper()
 	var dashboard struct {
@@ -135,7 +135,7 @@ func (f *fixture) checkDashboard(t *testing.T) {
 	}
 	must(t, json.Unmarshal([]byte(f.run(t, "db1", "cat", "/usr/share/holdfast/monitoring/holdfast.dashboard.json")), &dashboard))
 	for _, panel := range dashboard.Panels {
-		if query := panel.Targets[0].Expr; !strings.Contains(query, "increase(") {
+		if query := panel.Targets[0].Expr; !strings.Contains(query, "increase(") && !strings.Contains(query, "holdfast_proxy_") {
 			f.waitSeries(t, strings.NewReplacer("$job", "holdfast", "$cluster", ".*").Replace(query))
 		}
 	}
