@@ -56,6 +56,12 @@ func testProxyBench(t *testing.T) {
 	}
 	reads := b.measureRates(t, "oltp_point_select", proxyRoute, haproxyRoute)
 	writes := b.measureRates(t, "oltp_read_write", proxyRoute, directRoute, plainRoute)
+	b.runSQL(t, "db1", "CREATE TABLE app_bench.features (entity_key VARCHAR(512), feature_name VARCHAR(256), value BLOB,"+
+		" event_ts TIMESTAMP NULL, PRIMARY KEY (entity_key, feature_name))")
+	scripts, err := filepath.Abs("testdata/bench")
+	must(t, err)
+	upserts := b.measureRates(t, scripts+"/upsert.lua", proxyRoute, directRoute)
+	connects := b.measureRates(t, scripts+"/connect.lua", proxyRoute, directRoute, plainRoute)
 	var kills, powerCuts []string
 	for range benchRounds {
 		kills = append(kills, fmt.Sprintf("%.2f", b.measureLongestWait(t, killHolder)))
@@ -69,12 +75,15 @@ func testProxyBench(t *testing.T) {
 	}
 	table := "| | measured | goal |\n|---|---|---|\n" +
 		fmt.Sprintf("| point reads, against HAProxy in TCP mode with TLS | %s | 0.9 or more |\n", ratio(reads[0], reads[1])) +
-		fmt.Sprintf("| read-write transactions, against a direct connection with TLS | %s | 0.85 or more |\n", ratio(writes[0], writes[1])) +
+		fmt.Sprintf("| read-write transactions, against a direct connection with TLS | %s | 0.9 or more |\n", ratio(writes[0], writes[1])) +
 		fmt.Sprintf("| the same, against one without TLS | %s | |\n", ratio(writes[0], writes[2])) +
+		fmt.Sprintf("| upserts with autocommit, against a direct connection with TLS | %s | 0.9 or more |\n", ratio(upserts[0], upserts[1])) +
+		fmt.Sprintf("| connect, read, close, against a direct connection with TLS | %s | 4 or more |\n", ratio(connects[0], connects[1])) +
+		fmt.Sprintf("| the same, against one without TLS | %s | |\n", ratio(connects[0], connects[2])) +
 		fmt.Sprintf("| longest wait: server killed | %s s | 0.45 s |\n", strings.Join(kills, ", ")) +
 		fmt.Sprintf("| longest wait: power cut | %s s | 0.8 s |\n", strings.Join(powerCuts, ", ")) +
 		fmt.Sprintf("| %d idle sessions: memory of the proxy | %.0f MB | 50 MB |\n", idleSessions, megabytes) +
-		fmt.Sprintf("| %d idle sessions: from a kill until each has read a row | %.2f s | 2 s |\n", idleSessions, usable.Seconds())
+		fmt.Sprintf("| %d idle sessions: from a kill until each has read a row | %.2f s | 1.5 s |\n", idleSessions, usable.Seconds())
 	fmt.Print("\n" + table + "\n")
 	publish(t, "proxy", "bench-proxy", "\n"+table+"\n")
 }
@@ -130,7 +139,7 @@ func (b proxyBench) measureRates(t *testing.T, workload string, routes ...[]stri
 	rates := make([][]float64, len(routes))
 	for range benchRounds {
 		for i, route := range routes {
-			out, err := b.sysbench(t, route, workload, "--threads=8", "--time=5", "run").CombinedOutput()
+			out, err := b.sysbench(t, route, workload, "--threads=8", "--time=3", "run").CombinedOutput()
 			if err != nil {
 				t.Fatalf("sysbench %s %v: %v\n%s", workload, route, err, out)
 			}
