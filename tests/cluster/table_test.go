@@ -31,6 +31,8 @@ func table() []row {
 		scenario("migrate-old-values", long, testMigrateOldValues),
 		scenario("production", long, testProduction),
 		scenario("old-cluster-sizes", long, testOldClusterGetsSizes),
+		scenario("proxy-moves", long, testProxyMoves),
+		scenario("proxy-moves-old-nodes", long, testProxyMovesOfOldNodes),
 		scenario("administration", long, testAdministration),
 		scenario("ra-tester", long, func(t *testing.T) { testScenarios(t, startLab(t)) }),
 		scenario("crmbridge", long, testCrmbridge),
