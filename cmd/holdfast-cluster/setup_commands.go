@@ -150,9 +150,9 @@ In a running cluster, it also finds what pcs status does not show: a floating IP
 that waits or has no server, a missing vote, an account for state transfers or
 for the agents that does not work, variables that can lose writes or return old
 data, tables that are not replicated or have no primary key, events that run on
-no node or on several, a gcache that is too small, a disk that is 80% full, and
-settings, options, tables, first rows, accounts, time zones or GTIDs that differ
-between nodes.
+no node or on several, generated IDs that collide or whose step can change, a
+gcache that is too small, a disk that is 80% full, and settings, options,
+tables, first rows, accounts, time zones or GTIDs that differ between nodes.
 
 A buffer pool that does not suit the machine, and a server without binary logs,
 are wrong, or a warning if your own option file asks for them. A problem of the

@@ -90,6 +90,7 @@ func (f *fixture) checkMigration(t *testing.T, migrate func(commands string)) {
 	migrate(findCommands(t, changelog, "holdfast-cluster migrate"))
 	f.checkInterruption(t, "during migrate", begin, 1)
 	f.waitOneWriter(t)
+	f.checkIDs(t, lab.NodeNames()...)
 	f.checkNoFailedActions(t)
 	f.waitNoChange(t, "db1")
 	f.runAction(t, "db3", false, "migrate", "--dry-run")

@@ -198,8 +198,10 @@ func testAddNode(t *testing.T, f *fixture) {
 func testRemoveNode(t *testing.T, f *fixture) {
 	f.addNode(t, runOnce)
 	removed := lab.Spare().Name
+	f.checkIDs(t, append(lab.NodeNames(), removed)...)
 	f.moveFloatingIPTo(t, removed)
 	f.removeNode(t, runOnce, append(lab.NodeNames(), removed)...)
+	f.checkIDs(t, lab.NodeNames()...)
 }
 
 // testReplaceNode replaces the machine of a node by a new one with empty disks. That is never db1,
@@ -227,6 +229,7 @@ func testReplaceNode(t *testing.T, f *fixture) {
 	f.waitHealthy(t, witness)
 	f.waitSynced(t)
 	f.checkInterruption(t, "after "+lost+" was replaced", begin, 0)
+	f.checkIDs(t, lab.NodeNames()...)
 	now := f.serverStartIDs(t)
 	for node, server := range before {
 		if node != lost && now[node] != server {

@@ -59,6 +59,7 @@ func routineCases() []routineCase {
 		setupCases(),
 		settingCases(),
 		tableCases(),
+		idCases(),
 		fitnessCases(),
 		slowCases(),
 		stuckCases(),

@@ -29,6 +29,7 @@ func (t Task) Prepare() step.Plan {
 		step.Decide(func(o *state.Observation) step.Plan {
 			return t.writeOptionFile(plan.EncryptionStep(t.Settings, o), false)
 		}),
+		applyIDs(),
 		step.Decide(func(o *state.Observation) step.Plan {
 			pcsd := o.Unit("pcsd.service")
 			return step.Sequence(

@@ -2,6 +2,7 @@ package change
 
 import (
 	"encoding/xml"
+	"fmt"
 	"html"
 	"maps"
 	"path"
@@ -53,6 +54,14 @@ func (m *machine) execute(c state.Command) state.Result {
 	case program == "mariadb" || program == "runuser":
 		if mode, found := strings.CutPrefix(last, "--execute=SET GLOBAL wsrep_mode="); found {
 			m.server.mode = strings.Trim(mode, "'")
+		}
+		const setIDs = "--execute=SET GLOBAL auto_increment_increment=%d, GLOBAL auto_increment_offset=%d, GLOBAL wsrep_auto_increment_control=OFF"
+		if ids := (state.IDs{}); strings.Contains(last, "SET GLOBAL auto_increment") {
+			if _, err := fmt.Sscanf(last, setIDs, &ids.Step, &ids.Offset); err != nil {
+				return failure(err.Error())
+			}
+			m.server.ids = ids
+			return state.Result{}
 		}
 		m.record(strings.TrimPrefix(last, "--execute=SET GLOBAL wsrep_provider_options="))
 		return m.query(last)

@@ -146,6 +146,10 @@ func (m *machine) Run(c state.Command) state.Result {
 		out = m.showUnit(c.Args[3])
 	case has("systemctl show"): // the server has no arguments
 	case has("nproc"), has("--output=size"): // the server gets the smallest sizes
+	case has("my_print_defaults") && has("--mysqld"): // the plans read no other options in this way
+		for _, option := range state.Submatches(`^((?:wsrep_)?auto_increment.*)`, m.Read(state.OptionFile)) {
+			out += "--" + strings.ReplaceAll(option, " ", "") + "\n"
+		}
 	case has("crm_resource --wait"), has("my_print_defaults"), has("apt-mark showhold"), has("dpkg-query --show --showformat=${db:"), has("crm_node --list"), line == "holdfast-backup status":
 	case program == "fence_ipmilan":
 		return m.askFenceDevice(c)
@@ -223,6 +227,8 @@ func (m *machine) query(statement string) state.Result {
 	out := fmt.Sprintf("wsrep_ready\tON\nwsrep_local_state_comment\t%s\nread_only\t%s\nUptime\t%d\nwsrep_received_bytes\t%d\nwsrep_provider_options\tgcache.size = %dM\n",
 		cmp.Or(reasonIf(s.isDesynced, "Donor/Desynced"), "Synced"), cmp.Or(reasonIf(s.isReadOnly, "ON"), "OFF"), uptime, uptime*s.rate, s.cacheMegabytes)
 	out += "wsrep_mode\t" + s.mode + "\n"
+	out += fmt.Sprintf("%s\t%d\n%s\t%d\n%s\t%s\n",
+		state.IDStep, s.ids.Step, state.IDOffset, s.ids.Offset, state.IDControl, reasonIf(s.ids.IsAutomatic, "ON"))
 	for _, name := range s.files {
 		out += "file\t" + name + "\n"
 	}

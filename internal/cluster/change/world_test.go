@@ -81,6 +81,7 @@ type server struct {
 	encryption, certificate, trusted  string
 	files                             []string
 	mode                              string
+	ids                               state.IDs
 	isReadOnly, isDesynced, hasNotify bool
 	cacheMegabytes                    int
 	rate                              int64 // bytes per second
@@ -308,6 +309,11 @@ func (m *machine) startServer() {
 	if m.server.encryption == plan.Encrypted {
 		m.issueCertificate()
 	}
+	ids := map[string]string{}
+	for name, absent := range map[string]string{state.IDControl: "ON", state.IDStep: "3", state.IDOffset: "1"} {
+		ids[name] = append(state.Submatches(`^`+name+` *= (.*)`, m.Read(state.OptionFile)), absent)[0]
+	}
+	m.server.ids = state.NewIDs(ids)
 	m.server.mode = strings.Join(state.Submatches(`^wsrep_mode *= (.*)`, m.Read(state.OptionFile)), "")
 	m.server.hasNotify = strings.Contains(m.Read(state.OptionFile), "\nwsrep_notify_cmd")
 	m.reloadCertificate()

@@ -110,7 +110,7 @@ func AfterSetup(s config.Settings, o *state.Observation) []Finding {
 	findings := run(s, o, func(subject string) bool { return subject != "updates" })
 	later := []string{PendingRestart(o), pendingOptions(s, o)}
 	for i, f := range findings {
-		if f.Level == Wrong && (strings.HasSuffix(f.Text, applyOptions) || f.Subject == "backup" && s.Backup.Store == "") {
+		if f.Level == Wrong && (strings.HasSuffix(f.Text, applyOptions) || f.Subject == "ids" || f.Subject == "backup" && s.Backup.Store == "") {
 			findings[i].Level = Warning
 		}
 	}
@@ -204,7 +204,7 @@ func clusterParts() []part {
 		{"rows", (*checker).checkEqualRows}, {"disk", (*checker).checkDisks}, {"gtids", (*checker).checkGTIDs},
 		{"tables", (*checker).checkTables}, {"events", (*checker).checkEvents}, {"tls", (*checker).checkClientTLS}, {"gcache", (*checker).checkCaches},
 		{"memory", (*checker).checkSizes}, {"logs", (*checker).checkBinaryLogs}, {"zones", (*checker).checkTimeZones},
-		{"backup", (*checker).checkBackups}, {"metrics", (*checker).checkMetrics},
+		{"backup", (*checker).checkBackups}, {"metrics", (*checker).checkMetrics}, {"ids", (*checker).checkIDs},
 	}
 }
 

@@ -71,7 +71,7 @@ func NewOptionFile(s config.Settings, o *state.Observation, step string) string 
 		transfers = fmt.Sprintf("encrypt = 4\ntca     = %[1]s\ntcert   = %[1]s\ntkey    = %[1]s", state.CertificateFile)
 	}
 	clients, plainTransfers := clientTLS(s, o, transfers != "")
-	template := withSizes(withoutReplacedDefaults(packaging.OptionFile, o), s, o)
+	template := withIDs(withSizes(withoutReplacedDefaults(packaging.OptionFile, o), s, o), s, o)
 	if s.AllowNonInnoDB {
 		template = WithoutMode(template)
 	}
@@ -101,12 +101,13 @@ func keptProviderOptions(text string, o *state.Observation) string {
 	return kept.String()
 }
 
-// NeedsRestart reports whether a server must read a new option file. It need not for comments, and for the addresses of
-// the nodes, which the agent passes at each start.
+// NeedsRestart reports whether a server must read a new option file. It need not for comments, for the addresses of
+// the nodes, which the agent passes at each start, and for the step and the offset of [RunningIDs].
 func NeedsRestart(old, text string) bool {
 	significant := func(text string) []string {
 		return slices.DeleteFunc(strings.Split(strings.TrimSpace(text), "\n"), func(line string) bool {
-			return strings.HasPrefix(line, "#") || strings.HasPrefix(line, "wsrep_cluster_address ")
+			name, _, _ := strings.Cut(line, " ")
+			return strings.HasPrefix(line, "#") || slices.Contains([]string{"wsrep_cluster_address", state.IDStep, state.IDOffset}, name)
 		})
 	}
 	return !slices.Equal(significant(old), significant(text))

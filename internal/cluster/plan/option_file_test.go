@@ -13,7 +13,7 @@ import (
 func TestOptionFile(t *testing.T) {
 	const (
 		notify    = "\nwsrep_notify_cmd       = /usr/lib/holdfast/notify\n"
-		anyEngine = "innodb_autoinc_lock_mode = 2\n\n# 1: a commit"
+		anyEngine = "innodb_autoinc_lock_mode = 2\n\n# Each node generates"
 		key       = "socket.ssl_key=/etc/mysql/holdfast-galera.pem; "
 	)
 	for _, test := range []struct {
@@ -22,6 +22,7 @@ func TestOptionFile(t *testing.T) {
 	}{
 		{"SUSPECT_TIMEOUT=4000|GCACHE_SIZE=2G|SST_METHOD=rsync", plan.Encrypted, []string{
 			"wsrep_cluster_address  = gcomm://192.168.205.71,192.168.205.72,192.168.205.73\n", "wsrep_node_name        = db2\n",
+			"\nwsrep_auto_increment_control = OFF\nauto_increment_increment     = 3\nauto_increment_offset        = 2\n",
 			"evs.suspect_timeout=PT4.000S; evs.inactive_timeout=PT12.000S; evs.install_timeout=PT8.000S; evs.keepalive_period=PT0.800S; evs.inactive_check_period=PT0.400S;",
 			"gcache.size=2G;", "wsrep_sst_method = rsync\n", key + "socket.dynamic=no\"", "\nencrypt = 4\n", "\n# encryption: yes\n",
 			notify, "\nwsrep_mode               = STRICT_REPLICATION,DISALLOW_LOCAL_GTID\n",

@@ -99,6 +99,9 @@ func nodeDifferences(s config.Settings, o *state.Observation) []string {
 	if server, err := o.Server(); err == nil && RunningMode(s, o, server.Mode) != server.Mode {
 		subjects = append(subjects, "wsrep_mode")
 	}
+	if server, err := o.Server(); err == nil && RunningIDs(o, server.IDs) != server.IDs {
+		subjects = append(subjects, "the generated IDs")
+	}
 	return subjects
 }
 

@@ -207,7 +207,7 @@ func (o *Observation) pendingRestart() string {
 var (
 	// ownOption matches the options that are meant to differ between nodes, or that can follow the size of a machine.
 	ownOption = regexp.MustCompile(`^(wsrep_node_|wsrep_sst_(receive_address|donor)|server_id|gtid_domain_id|log_bin$|report_|bind_address|innodb_buffer_pool_|` +
-		`(ist\.recv|gmcast\.listen)_|gmcast\.segment|ssl_(cert|key)$|socket\.ssl_(cert|key)$|sst\.t(cert|key)$)`)
+		`auto_increment_offset|(ist\.recv|gmcast\.listen)_|gmcast\.segment|ssl_(cert|key)$|socket\.ssl_(cert|key)$|sst\.t(cert|key)$)`)
 	secretOption = regexp.MustCompile(`(?i)passw|_auth$|secret|token|filekey|(encrypt|access|api)_?key|_init_|^init_`)
 	// secretValue matches the arguments of a program, as in inno-backup-opts, and a URL with a password.
 	secretValue = regexp.MustCompile(`(?i)(passw(or)?d|secret|token|key)[= ]|(^|[ "'])-p\S|//[^/]*:[^/]*@`)

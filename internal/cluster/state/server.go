@@ -99,6 +99,7 @@ type Server struct {
 	IsReady     bool     `json:"ready"`
 	IsReadOnly  bool     `json:"read_only"`
 	Mode        string   `json:"wsrep_mode"`
+	IDs         IDs      `json:"ids,omitzero"` // zero from a node of 0.3
 	UUID        string   `json:"uuid"`
 	Seqno       int64    `json:"seqno"`
 	Queue       int64    `json:"queue"`             // write-sets that are received, but not applied
@@ -115,7 +116,8 @@ func (s Server) IsSynced() bool { return s.State == "Synced" && s.IsReady }
 
 // ServerQuery returns a name and a value in each row. These statements also work on a server that is not ready.
 const ServerQuery = `SHOW GLOBAL STATUS WHERE Variable_name LIKE 'wsrep%' OR Variable_name = 'Uptime';
-SHOW GLOBAL VARIABLES WHERE Variable_name IN ('version', 'port', 'log_bin', 'read_only', 'wsrep_mode', 'wsrep_provider_options');
+SHOW GLOBAL VARIABLES WHERE Variable_name IN ('version', 'port', 'log_bin', 'read_only', 'wsrep_mode', 'wsrep_provider_options',
+  '` + IDControl + `', '` + IDStep + `', '` + IDOffset + `');
 SELECT DISTINCT 'file', GLOBAL_VALUE_PATH FROM information_schema.SYSTEM_VARIABLES WHERE GLOBAL_VALUE_PATH IS NOT NULL`
 
 // MembersQuery fails on a server that is not ready.
@@ -164,6 +166,7 @@ func NewServer(values map[string]string, members [][]string) (s Server) {
 	s.State, s.IsPrimary, s.IsReady = values["wsrep_local_state_comment"], values["wsrep_cluster_status"] == "Primary", values["wsrep_ready"] == "ON"
 	s.UUID, s.Seqno, s.Queue = values["wsrep_cluster_state_uuid"], number("wsrep_last_committed"), number("wsrep_local_recv_queue")
 	s.Written, s.Uptime, s.Mode = number("wsrep_received_bytes")+number("wsrep_replicated_bytes"), number("uptime"), values["wsrep_mode"]
+	s.IDs = NewIDs(values)
 	size := options.ParseProvider(values[Provider]).Get("gcache.size")
 	if megabytes, hasUnit := settings.Megabytes(size); hasUnit {
 		s.CacheSize = int64(megabytes) << 20

@@ -126,6 +126,7 @@ func newHealthy(t testing.TB) *Machine {
 		state.MembersQuery: "db1\ndb2\ndb3\n",
 		state.ServerQuery: "Uptime\t3600\nwsrep_last_committed\t42\nwsrep_local_recv_queue\t3\nwsrep_local_state_comment\tSynced\nwsrep_cluster_status\tPrimary\n" +
 			"wsrep_ready\tON\nwsrep_received_bytes\t1048576\nwsrep_replicated_bytes\t1048576\nport\t3306\nread_only\tOFF\nversion\t10.11.14-MariaDB\n" +
+			"wsrep_auto_increment_control\tOFF\nauto_increment_increment\t3\nauto_increment_offset\t1\n" +
 			"wsrep_mode\t" + plan.Mode + "\nwsrep_provider_options\tgcache.size = 256M; pc.weight = 1\nfile\t" + state.OptionFile + "\n",
 	} {
 		m.Print(part, output)
@@ -136,8 +137,11 @@ func newHealthy(t testing.TB) *Machine {
 
 // CopyToPeers makes db2 and db3 report the same as this node.
 func (m *Machine) CopyToPeers() {
-	for _, name := range []string{"db2", "db3"} {
+	for i, name := range []string{"db2", "db3"} {
 		report := m.Observe().Report(state.Configuration)
+		if report.Server != nil {
+			report.Server.IDs.Offset = i + 2
+		}
 		report.Node, report.Replica = name, m.Observe().Report(state.Replicas).Replica
 		report.GTIDs = m.Observe().Report(state.GTIDAt(math.MaxInt64)).GTIDs
 		report.Samples = m.Observe().Report(state.TableSamples(0)).Samples
