@@ -48,12 +48,21 @@ func sampleOf(node string) nodestate.Of { return nodestate.Of{Resource: "galera"
 
 func TestReleasedState(t *testing.T) {
 	at := func(second int) time.Time { return time.Date(2027, 1, 4, 12, 0, second, 123456789, time.UTC) }
+	inLab := func(minute, second, nanos int) time.Time {
+		return time.Date(2027, 1, 9, 10, minute, second, nanos, time.UTC)
+	}
+	const labHistory = "bbb15c8f-0c15-11f2-ae19-4af8c80ec216"
 	for dir, want := range map[string]phase.State{
 		"81911b5d": {
 			Phase: phase.Joining, Since: at(1), Position: historyA + ":12,0-1-12", View: "9:db1,db2", LastWrite: at(2),
 			ReadFailed: at(3), ReadError: "no position: the log is empty", NonPrimaryPosition: historyA + ":11",
 			RecordsComplete: at(4), LastProgress: at(5), JoinProgress: "caught up", HistoryBeforeJoin: historyA + ":10",
 			HungSince: at(6), AttributesChecked: at(7), DegradedReason: "waiting for db3 to report a position",
+		},
+		"1cb452ee": { // a node that has rejoined after a crash
+			Phase: phase.Member, Since: inLab(18, 3, 190616790), Position: labHistory + ":45,0-1-42", LastWrite: inLab(17, 56, 969107733),
+			RecordsComplete: inLab(17, 54, 655696499), LastProgress: inLab(18, 3, 190616790), HistoryBeforeJoin: labHistory,
+			AttributesChecked: inLab(18, 3, 748769442),
 		},
 	} {
 		got, err := phase.ParseState(readReleasedState(t, dir))

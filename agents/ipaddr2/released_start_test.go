@@ -15,3 +15,13 @@ func TestReleasedStart(t *testing.T) {
 		t.Errorf("started: %t, released: %t, second burst: %t; want true, false, true", d.IsStarted("vip"), isReleased, d.HasSecondBurst("vip"))
 	}
 }
+
+// The sample is from the holder of a cluster with an address for reading, which runs on another node.
+func TestReleasedHolder(t *testing.T) {
+	const reader = "reader-192.168.205.69"
+	d := runDirectory{released + "/1cb452ee/run"}
+	if !d.HasWriter() || !d.IsStarted("vip") || d.IsStarted(reader) || !d.Follows("vip") || !d.Follows(reader) {
+		t.Errorf("holder: %t; started: %t, %t; following: %t, %t",
+			d.HasWriter(), d.IsStarted("vip"), d.IsStarted(reader), d.Follows("vip"), d.Follows(reader))
+	}
+}

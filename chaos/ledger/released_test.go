@@ -72,3 +72,19 @@ func TestReleasedLedgerOfRun(t *testing.T) {
 		t.Errorf("run %s has the counts %+v, is incomplete: %v", name, l.Counts(), l.incomplete)
 	}
 }
+
+// TestReleasedLedgerOfKill reads the ledger of a run that has killed a server.
+func TestReleasedLedgerOfKill(t *testing.T) {
+	text, err := os.ReadFile("testdata/released/1cb452ee/ledger.jsonl")
+	if err != nil {
+		t.Fatal(err)
+	}
+	l, name, err := Read(bytes.NewReader(text), "")
+	if err != nil {
+		t.Fatal(err)
+	}
+	want := Counts{Attempts: 314, Acknowledged: 278, Refused: 33, Indeterminate: 3}
+	if name != "20270109T103027Z-4YLW36FA" || l.Counts() != want || l.incomplete {
+		t.Errorf("run %s has the counts %+v, is incomplete: %v", name, l.Counts(), l.incomplete)
+	}
+}

@@ -91,9 +91,14 @@ func TestReleasedSummary(t *testing.T) {
 	}
 }
 
-// TestReleasedRun: the results of a real run without application clients are stored again as they were.
+// TestReleasedRun: the results of real runs are stored again as they were. The first has no application clients.
 func TestReleasedRun(t *testing.T) {
-	const dir = "testdata/released/6fc590d1"
+	checkReleasedRun(t, "testdata/released/6fc590d1", "planned-move")
+	checkReleasedRun(t, "testdata/released/1cb452ee", "database-kill")
+}
+
+func checkReleasedRun(t *testing.T, dir, fault string) {
+	t.Helper()
 	head, err := ReadHead(dir)
 	if err != nil {
 		t.Fatal(err)
@@ -103,7 +108,7 @@ func TestReleasedRun(t *testing.T) {
 	if err != nil || len(repetitions) != 1 {
 		t.Fatalf("%d repetitions, error %v", len(repetitions), err)
 	}
-	checkStoredAs(t, dir+"/repetitions/planned-move-1.json.gz", repetitions[0])
+	checkStoredAs(t, dir+"/repetitions/"+fault+"-1.json.gz", repetitions[0])
 	var summaries []Summary
 	readJSON(t, dir+"/summary.json", &summaries)
 	checkStoredAs(t, dir+"/summary.json", summaries)

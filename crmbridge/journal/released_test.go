@@ -204,3 +204,21 @@ func TestReleasedTakeover(t *testing.T) {
 	checkValues(t, storedObjects(t, l, "CRMBRIDGE_RECORD")[0], records[0])
 	checkValues(t, storedObjects(t, l, "CRMBRIDGE_EVENT")[0], events[0])
 }
+
+// The sample has three entries of a cluster's journal: the record of a killed server, the last event, and the end.
+func TestReleasedKilledServer(t *testing.T) {
+	l, err := Read(t.Context(), filepath.Join(released, "1cb452ee/journal.json"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	records, recordsErr := l.Records()
+	events, eventsErr := l.Events("db2")
+	if recordsErr != nil || eventsErr != nil || len(records) != 1 || len(events) != 1 {
+		t.Fatalf("%d records, %v; %d events, %v; want one of each", len(records), recordsErr, len(events), eventsErr)
+	}
+	checkValues(t, storedObjects(t, l, "CRMBRIDGE_RECORD")[0], records[0])
+	checkValues(t, storedObjects(t, l, "CRMBRIDGE_EVENT")[0], events[0])
+	if head, err := StoredHead(filepath.Join(released, "1cb452ee/chain")); err != nil || head != l.Head("db2") {
+		t.Errorf("the stored head is %+v, %v; want %+v", head, err, l.Head("db2"))
+	}
+}

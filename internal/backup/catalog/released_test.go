@@ -56,15 +56,21 @@ func TestReleasedSnapshots(t *testing.T) {
 	}
 }
 
-// TestReleasedStatus reads the store and the status file of a node that ran the released program. The store has a chain,
-// a passed and a failed replay, and a time without binary logs. It must give the same status as it did then.
+// TestReleasedStatus reads the store and the status file of a node that ran a released program. It must give the same
+// status as it did then.
 func TestReleasedStatus(t *testing.T) {
+	checkReleasedStatus(t, "6fc590d1", 3, 5, 1) // a chain, a passed and a failed replay, and a time without binary logs
+	checkReleasedStatus(t, "1cb452ee", 2, 7, 0) // a chain, and the logs of three nodes across a failover
+}
+
+func checkReleasedStatus(t *testing.T, commit string, backups, logs, faults int) {
+	t.Helper()
 	defer func(zone *time.Location) { time.Local = zone }(time.Local)
 	time.Local = time.UTC
 	var snapshots []Snapshot
 	var want backupstatus.Status
 	for name, value := range map[string]any{"snapshots.json": &snapshots, "status.json": &want} {
-		text, err := os.ReadFile("testdata/released/6fc590d1/" + name)
+		text, err := os.ReadFile("testdata/released/" + commit + "/" + name)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -77,7 +83,7 @@ func TestReleasedStatus(t *testing.T) {
 		}
 	}
 	c := Read(snapshots, want.Checked.Add(time.Minute))
-	if len(c.Backups) != 3 || len(c.Logs) != 5 || len(c.Faults) != 1 || len(c.Unreadable)+len(c.orphans) > 0 {
+	if len(c.Backups) != backups || len(c.Logs) != logs || len(c.Faults) != faults || len(c.Unreadable)+len(c.orphans) > 0 {
 		t.Errorf("the catalog is not whole: %+v", c)
 	}
 	got := c.Status(daily(), want.Checked)

@@ -18,6 +18,7 @@ const released = "testdata/released/81911b5d"
 func TestReleasedSettings(t *testing.T) {
 	checkReleasedSettings(t, released)
 	checkReleasedSettings(t, "testdata/released/6fc590d1")
+	checkReleasedSettings(t, "testdata/released/1cb452ee")
 }
 
 func checkReleasedSettings(t *testing.T, directory string) {
@@ -56,6 +57,21 @@ func TestReleasedRestoration(t *testing.T) {
 		Previous:     &datadir.Restoration{Kind: datadir.ThisNode, Step: datadir.Finished, Target: "backup 20270102T020000Z-db1"},
 	}
 	got, err := Host{State: released}.ReadRestoration()
+	if diff := cmp.Diff(want, got); err != nil || diff != "" {
+		t.Errorf("error %v (-want +got):\n%s", err, diff)
+	}
+}
+
+func TestReleasedRestorationOfANode(t *testing.T) {
+	const data, logs, stamp = "/var/lib/mysql/.holdfast-backup.sst/", "/var/lib/mysql-binlog", "-20270109T103135Z"
+	want := datadir.Restoration{
+		Kind: datadir.ThisNode, Step: datadir.Finished, Target: "this node, from the backup 20270109T103006Z-db2",
+		Replacements: []datadir.Replacement{
+			{Directory: "/var/lib/mysql", New: data + "restored" + stamp, Old: data + "before" + stamp},
+			{Directory: logs, New: logs + ".restored" + stamp, Old: logs + ".before" + stamp},
+		},
+	}
+	got, err := Host{State: "testdata/released/1cb452ee"}.ReadRestoration()
 	if diff := cmp.Diff(want, got); err != nil || diff != "" {
 		t.Errorf("error %v (-want +got):\n%s", err, diff)
 	}

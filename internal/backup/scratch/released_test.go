@@ -28,3 +28,14 @@ func TestReleasedManifest(t *testing.T) {
 		t.Errorf("error %v (-want +got):\n%s", err, diff)
 	}
 }
+
+func TestReleasedManifestOfACluster(t *testing.T) {
+	dir := t.TempDir()
+	if err := os.CopyFS(dir, os.DirFS("testdata/released/1cb452ee")); err != nil {
+		t.Fatal(err)
+	}
+	got, err := readManifest(dir)
+	if err != nil || len(got.Tables) != 38 || got.Rows["`app_a`.`t`"] != 3 || len(got.Options) != 32 || len(got.Zone) != 1 {
+		t.Errorf("the manifest is not whole: %+v, %v", got, err)
+	}
+}

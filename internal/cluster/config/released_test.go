@@ -47,7 +47,13 @@ func TestReleasedSettings(t *testing.T) {
 		"DRAIN_TIMEOUT": "500", "CATCH_UP_TIMEOUT": "500", "ALLOW_NON_INNODB": "no", "STOP_TIMEOUT": "120",
 		"RESTART_AFTER": "300", "RELEASE_SLOW_NODE": "yes", "MAX_BACKLOG": "1G", "OVERWRITE_INCONSISTENT": "no",
 	})
-	for commit, want := range map[string]map[string]string{"c57256c": first, "81911b5d": second, "6fc590d1": third} {
+	fourth := maps.Clone(third)
+	maps.Copy(fourth, map[string]string{
+		"FENCE_OPTIONS": "ip=192.168.205.1 ipport=8443 username=power password=switch",
+		"BACKUP_STORE":  "", "BACKUP_PASSWORD": "", "BACKUP_PASSWORD_FILE": "", "BACKUP_OPTIONS": "",
+		"MEMORY": "", "GCACHE_SIZE": "", "REQUIRE_TLS": "no", "ALERT_COMMAND": "", "FRESH_READS": "yes",
+	})
+	for commit, want := range map[string]map[string]string{"c57256c": first, "81911b5d": second, "6fc590d1": third, "1cb452ee": fourth} {
 		t.Run(commit, func(t *testing.T) {
 			s := readReleased(t, commit+"/cluster.conf")
 			got := map[string]string{}
