@@ -66,6 +66,7 @@ func TestServer(t *testing.T) {
 	want := state.Server{
 		Version: "10.11.14-MariaDB", Port: 3306, State: "Synced", IsPrimary: true, IsReady: true, Seqno: 42, Queue: 3, Mode: "STRICT_REPLICATION,DISALLOW_LOCAL_GTID",
 		Members: []string{"db1", "db2", "db3"}, CacheSize: 256 << 20, Written: 2 << 20, Uptime: 3600, OptionFiles: []string{state.OptionFile},
+		IDs: state.IDs{Step: 3, Offset: 1},
 	}
 	if err != nil || !reflect.DeepEqual(got, want) {
 		t.Errorf("%v: %+v\nwant %+v", err, got, want)
