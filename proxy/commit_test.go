@@ -31,6 +31,7 @@ func TestACommitThatArrivesLateHappensOnce(t *testing.T) {
 		switch {
 		case toServer && bytes.Contains(chunk, []byte("COMMIT")) && old.CompareAndSwap(nil, l):
 			l.keepsServer.Store(true)
+			f.moves.Add(1)
 			l.sockets[0].Close()
 			return nil
 		case toServer && bytes.Contains(chunk, []byte("fence_mark")):
@@ -94,6 +95,7 @@ func TestErrorsOfAMoveAreHidden(t *testing.T) {
 		f.clear()
 		f.doAll(c, "BEGIN", increase)
 		f.onCommand("n + 10", true, func(l *link, _ []byte) []byte {
+			f.moves.Add(1)
 			l.sockets[1].Close() // the session is killed, and its error comes first
 			return replaceByError(code)(l, nil)
 		})
@@ -149,8 +151,10 @@ func TestWhatCannotBeProvenEndsTheSession(t *testing.T) {
 		{"SELECT remember()|DO 7", "changed_state", "0,0"},
 		{"SELECT GET_LOCK('a', 0)|DO 7", "named_lock", "0,0"},
 		{"LOCK TABLES counter WRITE|" + increase, "locked_tables", "1,0"},
-		{"CREATE TEMPORARY TABLE scratch (i INT)|DO 7", "unknown_statement", "0,0"},
-		{"PREPARE s FROM 'DO 1'|DO 7", "unknown_statement", "0,0"},
+		{"CREATE TEMPORARY TABLE scratch (i INT)|DO 7", "temporary_table", "0,0"},
+		{"PREPARE s FROM 'DO 1'|DO 7", "sql_prepare", "0,0"},
+		{"START TRANSACTION WITH CONSISTENT SNAPSHOT|DO 7", "snapshot", "0,0"},
+		{"SELECT b FROM writing LEFT JOIN t ON TRUE FOR UPDATE", "hidden_write", "0,1"},
 		{"HANDLER counter OPEN|DO 7", "unknown_statement", "0,0"},
 		{"SET ROLE NONE|DO 7", "unknown_statement", "0,0"},
 		{"SET timestamp = 1000|DO 7", "system_variable", "0,0"},

@@ -50,7 +50,11 @@ var fixtures atomic.Int32
 // newFixture prepares the files of a proxy, and does not start it.
 func newFixture(t *testing.T) *fixture {
 	t.Helper()
-	server := theServer(t)
+	return newFixtureOn(t, theServer(t))
+}
+
+func newFixtureOn(t *testing.T, server *testServer) *fixture {
+	t.Helper()
 	f := &fixture{t: t, testServer: server, relay: startRelay(t, server), name: fmt.Sprint("app", fixtures.Add(1))}
 	f.dir = must(os.MkdirTemp(server.dir, "proxy-"))
 	f.exec(t, "CREATE DATABASE "+f.name,

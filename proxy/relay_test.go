@@ -3,6 +3,7 @@ package main
 import (
 	"bytes"
 	"crypto/tls"
+	"fmt"
 	"net"
 	"sync"
 	"sync/atomic"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/go-mysql-org/go-mysql/mysql"
 
+	"holdfast/internal/movesignal"
 	"holdfast/proxy/wire"
 )
 
@@ -18,8 +20,10 @@ type relay struct {
 	address     string
 	server      *testServer
 	certificate atomic.Pointer[tls.Certificate]
-	node        atomic.Int32 // a change gives new connections another node, and silences the old ones
-	isAway      atomic.Bool  // all connections are silent
+	node        atomic.Int32                      // a change gives new connections another node, and silences the old ones
+	moves       atomic.Int32                      // a change gives the node a new signal, as after it has ended all sessions
+	signal      atomic.Pointer[movesignal.Signal] // replaces that signal
+	isAway      atomic.Bool                       // all connections are silent
 	logins      atomic.Int32
 
 	mu    sync.Mutex
@@ -29,6 +33,7 @@ type relay struct {
 
 // link is one connection through the relay.
 type link struct {
+	relay         *relay
 	proxy, server *wire.Conn
 	sockets       [2]net.Conn
 	isSession     bool // not the watcher
@@ -79,7 +84,17 @@ func (r *relay) cutIf(matches func(*link) bool) {
 	}
 }
 
-func (r *relay) cutSessions() { r.cutIf(func(l *link) bool { return l.isSession }) }
+// cutSessions ends the sessions as a move does that ends on the same node.
+func (r *relay) cutSessions() {
+	r.moves.Add(1)
+	r.cutIf(func(l *link) bool { return l.isSession })
+}
+
+// failOver ends all connections, and lets another node answer.
+func (r *relay) failOver() {
+	node := r.node.Add(1)
+	r.cutIf(func(l *link) bool { return l.node < node })
+}
 
 // onCommand calls do once, for the first command that has a text. With afterAnswer, it waits until the server has run it.
 // The chunk of that moment is replaced by the result of do.
@@ -105,6 +120,7 @@ func announcesMore(chunk []byte) bool {
 }
 
 func cutLink(l *link, _ []byte) []byte {
+	l.relay.moves.Add(1)
 	l.cut()
 	return nil
 }
@@ -115,7 +131,7 @@ func (r *relay) serve(socket net.Conn) {
 		socket.Close()
 		return
 	}
-	l := &link{proxy: wire.NewConn(socket), server: wire.NewConn(onward), sockets: [2]net.Conn{socket, onward}, node: r.node.Load()}
+	l := &link{relay: r, proxy: wire.NewConn(socket), server: wire.NewConn(onward), sockets: [2]net.Conn{socket, onward}, node: r.node.Load()}
 	defer l.cut()
 	if !r.pass(l, false) || !r.pass(l, true) { // the greeting, and the request for TLS
 		return
@@ -161,7 +177,14 @@ func (r *relay) pass(l *link, toServer bool) bool {
 		return true
 	}
 	if toServer && l.node != 0 {
-		chunk = bytes.Replace(chunk, []byte("@@wsrep_node_name"), []byte{'0' + byte(l.node)}, 1)
+		chunk = bytes.Replace(chunk, []byte("@@wsrep_node_name"), fmt.Append(nil, l.node), 1)
+	}
+	if variable := []byte("@@" + movesignal.Variable); toServer && len(chunk) < 1000 && bytes.Contains(chunk, variable) {
+		signal := movesignal.Signal(fmt.Sprint("holdfast serving ", r.moves.Load()))
+		if other := r.signal.Load(); other != nil {
+			signal = *other
+		}
+		chunk = bytes.Replace(chunk, variable, []byte("'"+signal+"'"), 1)
 	}
 	r.mu.Lock()
 	hook := r.hook

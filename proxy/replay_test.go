@@ -6,7 +6,6 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/go-mysql-org/go-mysql/mysql"
 
@@ -37,19 +36,61 @@ func TestAReplayWithAnotherAnswerGives1213(t *testing.T) {
 	f.expect("outcomes", f.metric(`replays_total{outcome="differs"}`)+f.metric(`replays_total{outcome="too_large"}`), "51")
 }
 
-func TestAReplayKeepsIDsAndTimes(t *testing.T) {
+func TestAReplayKeepsIDs(t *testing.T) {
 	f := startProxy(t)
+	const rows = "SELECT GROUP_CONCAT(id, ' ', v ORDER BY id) FROM t"
+	for _, capabilities := range []uint32{classic, modern} {
+		f.clear()
+		c := f.connect(capabilities)
+		f.doAll(c, "SET autocommit = 0", "INSERT INTO t (v) VALUES (1) RETURNING id", "execute: INSERT INTO t (v) VALUES (?) RETURNING id",
+			"INSERT INTO t (v) VALUES (2), (3)", "execute: INSERT INTO t (v) VALUES (?), (LAST_INSERT_ID())",
+			"INSERT INTO t (v) VALUES (4) ON DUPLICATE KEY UPDATE v = 0", "INSERT IGNORE INTO t (v) VALUES (5), (6)")
+		seen := f.doAll(c, rows)
+		f.cutSessions()
+		f.doAll(c, "COMMIT")
+		f.expect("rows", f.doAll(c, rows), seen)
+		f.expect("the forced ID", f.doAll(c, "SELECT @@insert_id", "COMMIT", "SELECT @@insert_id"), "0")
+	}
+}
+
+// Another session gets the ID of the first run, as on a node that has lost its counter.
+func TestAReplayForcesNoIDThatCouldHitAnotherRow(t *testing.T) {
+	f := startProxy(t)
+	f.runAsRoot("CREATE TABLE DB.loose (id INT AUTO_INCREMENT, v INT, PRIMARY KEY (id, v))")
+	for _, test := range []struct{ first, table string }{
+		{"INSERT INTO t (note, v) VALUES ('new', 100), ('old', 100) ON DUPLICATE KEY UPDATE v = v + VALUES(v)", "t"},
+		{"INSERT IGNORE INTO t (note, v) VALUES ('new', 100), ('old', 100)", "t"},
+		{"INSERT INTO t (note, v) VALUES ('new', 100) ON DUPLICATE KEY UPDATE id = LAST_INSERT_ID(id)", "t"},
+		{"INSERT INTO t (note, v) VALUES ('new', 100) ON DUPLICATE KEY UPDATE v = v", "t"},
+		{"INSERT INTO t (note, v) SELECT 'new', 100 ON DUPLICATE KEY UPDATE v = v", "t"},
+		{"REPLACE INTO t (v) VALUES (2)", "t"},
+		{"INSERT INTO loose (v) VALUES (1)", "loose"},
+	} {
+		for _, capabilities := range []uint32{classic, modern} {
+			f.clear()
+			f.runAsRoot("INSERT INTO DB.t (note, v) VALUES ('old', 0)")
+			c := f.connect(capabilities)
+			f.doAll(c, "BEGIN", test.first)
+			f.cutSessions()
+			f.runAsRoot(fmt.Sprintf("INSERT INTO DB.%s (id, v) VALUES (%d, 2)", test.table, c.end.InsertID))
+			f.expect(test.first, c.do("COMMIT")+" "+f.data(), "1213 0,0 0:old"+map[string]string{"t": ",2"}[test.table])
+			c.quit()
+		}
+	}
+}
+
+func TestAReplayRunsAtThePresentTime(t *testing.T) {
+	f := startProxy(t)
+	f.runAsRoot("CREATE TABLE DB.versioned (id INT PRIMARY KEY, a INT, b INT, at TIMESTAMP(6) NULL ON UPDATE NOW(6)) WITH SYSTEM VERSIONING",
+		"INSERT INTO DB.versioned (id, a, b) VALUES (1, 0, 0)")
 	c := f.connect(classic)
-	f.doAll(c, "SET autocommit = 0")
-	const rows = "SELECT GROUP_CONCAT(id, ' ', v, ' ', at ORDER BY id) FROM t"
-	f.doAll(c, "INSERT INTO t (v, at) VALUES (1, NOW()) RETURNING id, at", "execute: INSERT INTO t (v, at) VALUES (?, NOW(6)) RETURNING at",
-		"INSERT INTO t (v, at) VALUES (2, '2020-01-01'), (3, '2020-01-01')", "execute: INSERT INTO t (v, at) VALUES (?, 0), (LAST_INSERT_ID(), 0)", "SELECT NOW(6)")
-	seen := f.doAll(c, rows)
-	time.Sleep(time.Second) // NOW() has another value
+	f.doAll(c, "BEGIN", "UPDATE versioned SET a = 1")
 	f.cutSessions()
+	f.runAsRoot("UPDATE DB.versioned SET b = 1")
+	between := f.read("SELECT at FROM DB.versioned")
 	f.doAll(c, "COMMIT")
-	f.expect("rows", f.doAll(c, rows), seen)
-	f.expect("the clock runs again", f.doAll(c, "SELECT SYSDATE(6) - INTERVAL 1 SECOND < NOW(6), @@insert_id"), "1,0")
+	f.expect("history", f.doAll(c, "SELECT a, b FROM versioned FOR SYSTEM_TIME ALL ORDER BY row_start"), "0,0;0,1;1,1")
+	f.expect("the time goes on", f.doAll(c, "SELECT at > '"+between+"' FROM versioned"), "1")
 }
 
 func TestVariablesThatShareAPlaceAreRestored(t *testing.T) {
@@ -140,16 +181,19 @@ func TestKillFindsItsSessionAfterAFailover(t *testing.T) {
 	f.awaitQuery("seq_1_to", false)
 }
 
-func TestACommandThatAlwaysLosesItsConnectionEnds(t *testing.T) {
+func TestAQueryThatCrashesServersRunsOnlyOnceMore(t *testing.T) {
 	f := startProxy(t)
 	c := f.connect(classic)
-	f.setHook(func(l *link, _ bool, chunk []byte) []byte {
+	var runs atomic.Int32
+	f.setHook(func(_ *link, _ bool, chunk []byte) []byte {
 		if strings.Contains(string(chunk), "crash") {
-			return cutLink(l, nil)
+			runs.Add(1)
+			f.failOver()
+			return nil
 		}
 		return chunk
 	})
-	f.expect("result", c.do("SELECT 'crash'")+" "+f.metric("reconnects_total"), closed+" 4")
+	f.expect("result", fmt.Sprint(c.do("SELECT 'crash'"), " ", runs.Load()), closed+" 2")
 }
 
 // The server keeps a report that an error or a result could not carry, and adds it to a later one.

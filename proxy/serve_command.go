@@ -4,6 +4,7 @@ import (
 	"context"
 	"log/slog"
 	"net/http"
+	"runtime/debug"
 	"time"
 
 	"github.com/coreos/go-systemd/v22/daemon"
@@ -20,6 +21,7 @@ type serveOptions struct {
 	cluster, listen, authority, metrics, output string
 	accounts                                    []string
 	giveUpAfter                                 time.Duration
+	memory                                      int64 // MiB
 }
 
 func serveCommand() *cobra.Command {
@@ -34,7 +36,7 @@ whether an interrupted commit has happened. The client sees a pause.
 If a replay gives another answer, the client gets error 1213, as for a deadlock.
 So does a transaction of more than 16 MiB of statements. A session that cannot
 be restored, for example with a temporary table, is closed, and the log names
-the reason.
+the reason. So is a session that the server ends by a timeout or a KILL.
 
 Changed files are read again within a second. No session ends for that.`,
 		Example: "  holdfast-proxy serve --cluster 192.0.2.10 --ca ca.pem --account app.cnf",
@@ -50,9 +52,10 @@ Changed files are read again within a second. No session ends for that.`,
 	flags.StringVar(&o.cluster, "cluster", "", "The floating IP or its name, as `HOST[:PORT]`.")
 	flags.StringVar(&o.listen, "listen", "127.0.0.1:3306", "Where clients connect: `ADDRESS|PATH`. A port alone means loopback. The path of a socket has a slash.")
 	flags.StringVar(&o.authority, "ca", "", "The `FILE` with the output of holdfast-cluster authority.")
-	flags.StringArrayVar(&o.accounts, "account", nil, "An option `FILE` with user and password in [client]. Repeat it for each account that clients use.")
+	flags.StringArrayVar(&o.accounts, "account", nil, "An option `FILE` with user and password in [client]. Repeat it for each account or password.")
 	flags.StringVar(&o.metrics, "metrics", "", "Serve /metrics for Prometheus at this `ADDRESS`. A port alone means loopback.")
 	flags.DurationVar(&o.giveUpAfter, "give-up-after", time.Minute, "Clients get an error if no node answers for this `DURATION`.")
+	flags.Int64Var(&o.memory, "max-memory", 1024, "The `MIB` of memory to stay within. Statements that run get half, and replays a quarter.")
 	cli.AddOutput(flags, &o.output, "The format of the log.")
 	return c
 }
@@ -65,6 +68,8 @@ func (o serveOptions) check() error {
 		return cli.Usagef("--ca is missing; give a file with the output of holdfast-cluster authority")
 	case len(o.accounts) == 0:
 		return cli.Usagef("--account is missing; give an option file with user and password in [client]")
+	case o.memory < 64 || o.memory > 1<<20:
+		return cli.Usagef("--max-memory %d is out of range; give a number of MiB from 64 to 1048576", o.memory)
 	case o.giveUpAfter < time.Second:
 		return cli.Usagef("--give-up-after %s is shorter than a failover; give 1s or more", o.giveUpAfter)
 	}
@@ -89,8 +94,13 @@ func (o serveOptions) serve(ctx context.Context, log *slog.Logger) error {
 	}
 	defer listener.Close()
 	numbers := &metrics.Metrics{HasFileProblems: files.HasProblems}
-	nodes := cluster.New(cluster.Config{Address: address, Credentials: files, GiveUpAfter: o.giveUpAfter, Log: log, Metrics: numbers})
-	proxy, err := session.NewProxy(nodes)
+	nodes, err := cluster.New(cluster.Config{Address: address, Credentials: files, GiveUpAfter: o.giveUpAfter, Log: log, Metrics: numbers})
+	if err != nil {
+		return err
+	}
+	defer nodes.Close()
+	debug.SetMemoryLimit(min(debug.SetMemoryLimit(-1), o.memory<<20)) // otherwise garbage could double it
+	proxy, err := session.NewProxy(nodes, o.memory<<20)
 	if err != nil {
 		return err
 	}

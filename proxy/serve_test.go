@@ -19,7 +19,7 @@ import (
 func TestSurface(t *testing.T) {
 	surface.Check(t, "holdfast-proxy", surface.Commands(newCommand()),
 		surface.ExitStatuses(map[string]int{"success": cli.ExitOK, "failure": cli.ExitFailed, "wrong usage": cli.ExitUsage}),
-		surface.Literals(t, "metric", `^([a-z_]+_total|cluster_up|files_ok|sessions)$`, "metrics/metrics.go"))
+		surface.Literals(t, "metric", `^([a-z_]+_total|cluster_up|files_ok|sessions|pinned_sessions)$`, "metrics/metrics.go"))
 }
 
 func TestTheWatcherNoticesANodeWithoutPower(t *testing.T) {
@@ -91,7 +91,7 @@ func TestGoDriverWithTLSAndEd25519(t *testing.T) {
 	defer db.Close()
 	tx := must(db.BeginTx(t.Context(), &sql.TxOptions{Isolation: sql.LevelReadCommitted}))
 	id := must(must(tx.Exec("INSERT INTO t (v) VALUES (?)", 7)).LastInsertId())
-	f.cutIf(func(*link) bool { return true })
+	f.failOver()
 	must(tx.Exec("UPDATE t SET v = v + ? WHERE id = ?", 1, id))
 	if err := tx.Commit(); err != nil {
 		t.Fatal(err)
@@ -112,7 +112,10 @@ func TestTheStartIsRefusedWithARemedy(t *testing.T) {
 			f.exec(f.t, "DROP PROCEDURE "+commitmark.Database+".open_mark")
 			f.t.Cleanup(func() { f.exec(f.t, commitmark.Statements()...) })
 		}, nil, 1, "run holdfast-cluster setup"},
-		{"wrong password", func(f *fixture) { f.writeFile(f.name+".cnf", "[client]\nuser=nobody\npassword=x") }, nil, 1, "check the file of --account"},
+		{"wrong password", func(f *fixture) {
+			f.writeFile(f.name+".cnf", "[client]\nuser=nobody\npassword=x")
+			f.writeFile(f.name+"b.cnf", "[client]\nuser="+f.name+"b\npassword=x")
+		}, nil, 1, "check the file of --account"},
 		{"other authority", func(f *fixture) { f.writeFile("ca.pem", string(public)) }, nil, 1, "holdfast-cluster authority"},
 		{"other machine of an authority", func(f *fixture) {
 			f.writeFile("ca.pem", string(public))

@@ -28,11 +28,12 @@ import (
 
 const provider = "/usr/lib/galera/libgalera_smm.so"
 
-// testServer is a real MariaDB server with TLS. It is a Galera cluster of one node where the provider is installed.
+// testServer is a real MariaDB server with TLS. It is a Galera cluster of one node.
 type testServer struct {
 	dir, address string
 	certificate  tls.Certificate
 	root         *sql.DB
+	options      []string
 	process      *exec.Cmd
 }
 
@@ -113,22 +114,12 @@ func (s *testServer) start() error {
 	options = append(options, "--socket="+s.dir+"/socket", "--log-error="+s.dir+"/log", "--bind-address=127.0.0.1", "--port="+port,
 		"--skip-name-resolve", "--ssl-cert="+s.dir+"/server.pem", "--ssl-key="+s.dir+"/server.pem", "--max-allowed-packet=40M",
 		"--binlog-format=ROW", "--innodb-autoinc-lock-mode=2", "--max-connections=400")
-	if _, err := os.Stat(provider); err == nil {
-		options = append(options, "--wsrep-on", "--wsrep-provider="+provider, "--wsrep-cluster-address=gcomm://", "--wsrep-node-address=127.0.0.1",
-			"--wsrep-mode=STRICT_REPLICATION,DISALLOW_LOCAL_GTID", "--log-bin=binlog", "--wsrep-provider-options=gcache.size=64M;gmcast.listen_addr=tcp://"+freeAddress())
-	}
-	s.process = exec.Command("/usr/sbin/mariadbd", options...)
-	s.process.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	if err := s.process.Start(); err != nil {
-		return err
-	}
+	s.options = append(options, "--wsrep-on", "--wsrep-provider="+provider, "--wsrep-cluster-address=gcomm://", "--wsrep-node-address=127.0.0.1",
+		"--wsrep-mode=STRICT_REPLICATION,DISALLOW_LOCAL_GTID", "--log-bin=binlog",
+		"--wsrep-provider-options=gcache.size=64M;gmcast.listen_addr=tcp://"+freeAddress())
 	s.root = must(sql.Open("mysql", "root@unix("+s.dir+"/socket)/"))
-	for deadline := time.Now().Add(2 * time.Minute); ; time.Sleep(50 * time.Millisecond) {
-		if _, err := s.root.Exec("DO 0"); err == nil {
-			break
-		} else if time.Now().After(deadline) {
-			return fmt.Errorf("the server does not answer: %w\n%s", err, must(os.ReadFile(s.dir+"/log")))
-		}
+	if err := s.run(); err != nil {
+		return err
 	}
 	for _, statement := range commitmark.Statements() {
 		if _, err := s.root.Exec(statement); err != nil {
@@ -136,6 +127,22 @@ func (s *testServer) start() error {
 		}
 	}
 	return nil
+}
+
+// run starts the server, and waits until it answers.
+func (s *testServer) run() error {
+	s.process = exec.Command("/usr/sbin/mariadbd", s.options...)
+	s.process.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	if err := s.process.Start(); err != nil {
+		return err
+	}
+	for deadline := time.Now().Add(2 * time.Minute); ; time.Sleep(50 * time.Millisecond) {
+		if _, err := s.root.Exec("DO 0"); err == nil {
+			return nil
+		} else if time.Now().After(deadline) {
+			return fmt.Errorf("the server does not answer: %w\n%s", err, must(os.ReadFile(s.dir+"/log")))
+		}
+	}
 }
 
 func (s *testServer) stop() {

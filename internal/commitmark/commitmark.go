@@ -15,7 +15,7 @@ import (
 const (
 	// Database has the table and the routines, and nothing else.
 	Database = "holdfast_proxy"
-	// Definer is the locked account that the routines run as. It has no privilege outside of Database.
+	// Definer is the locked account that the routines run as. Outside of Database, it only reads routines and triggers.
 	Definer = "'holdfast_proxy'@'localhost'"
 	// Lifetime is the age at which a row is deleted. A mark without a row lets no transaction commit.
 	Lifetime = 7 * 24 * time.Hour
@@ -24,7 +24,7 @@ const (
 )
 
 // InstalledQuery returns 1 if Statements have run to their end, and otherwise 0. Only an administrator can run it.
-const InstalledQuery = "SELECT COUNT(*) = 4 AND EXISTS (SELECT 1 FROM information_schema.tables WHERE table_schema = '" + Database +
+const InstalledQuery = "SELECT COUNT(*) = 5 AND EXISTS (SELECT 1 FROM information_schema.tables WHERE table_schema = '" + Database +
 	"' AND table_name = 'marks') FROM mysql.procs_priv p JOIN mysql.proc r ON r.db = p.Db AND r.name = p.Routine_name COLLATE utf8mb3_bin" +
 	" WHERE p.Db = '" + Database + "' AND p.User = 'PUBLIC'"
 
@@ -107,6 +107,8 @@ func Statements() []string {
 		table,
 		"CREATE USER IF NOT EXISTS " + Definer + " IDENTIFIED VIA mysql_native_password USING 'invalid' ACCOUNT LOCK",
 		"GRANT SELECT, INSERT, UPDATE, DELETE, EXECUTE ON `holdfast\\_proxy`.* TO " + Definer,
+		"GRANT SELECT ON mysql.proc TO " + Definer,
+		"GRANT TRIGGER ON *.* TO " + Definer, // no smaller privilege shows them
 		create + "FUNCTION IF NOT EXISTS " + Database + ".count_rows" + countBody,
 	}
 	for _, p := range []struct{ name, body string }{
@@ -114,6 +116,7 @@ func Statements() []string {
 		{"fence_mark", fenceBody},
 		{"set_mark", setBody},
 		{"set_row_count", rowCountBody},
+		{"list_routines", listRoutinesBody},
 	} {
 		name := Database + "." + p.name
 		statements = append(statements, create+"PROCEDURE IF NOT EXISTS "+name+p.body, "GRANT EXECUTE ON PROCEDURE "+name+" TO PUBLIC")

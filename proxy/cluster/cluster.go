@@ -1,7 +1,8 @@
 // Package cluster connects to the node that has the floating IP, and cuts all connections to a node that has lost it.
 //
 // A session that waits for an answer sends nothing, so TCP never finds out that its node has no power. A timeout would
-// limit queries. So a watcher pings the floating IP, and each login reads the name of its node.
+// limit queries. So a watcher pings the floating IP, and each login reads the name of its node. A connection that the server
+// has closed gets a fate (fate.go), because only a failover may be hidden.
 package cluster
 
 import (
@@ -29,11 +30,17 @@ type Config struct {
 type Cluster struct {
 	Config
 	membership atomic.Pointer[string]
+	lastKey    atomic.Int32
+	catalog    catalog
+	hangups    hangups
+	needsCheck chan struct{} // a lost connection waits for its fate
 
-	mu          sync.Mutex
-	servers     map[*Server]bool
-	node        string
-	seenAt      time.Time // when the newest connection to node was begun
+	mu sync.Mutex
+	evidence
+	servers     map[int32]*Server
+	losses      map[*Server]time.Time // without a fate yet
+	spares      []*Server             // the oldest first
+	isClosed    bool
 	greeting    wire.Greeting
 	tenure      context.Context //nolint:containedctx // a signal: it ends when another node has the address
 	endTenure   context.CancelFunc
@@ -42,14 +49,31 @@ type Cluster struct {
 }
 
 // New returns a Cluster without connections.
-func New(config Config) *Cluster {
-	c := &Cluster{Config: config, servers: map[*Server]bool{}, turns: newTurns()}
+func New(config Config) (*Cluster, error) {
+	hangups, err := newHangups()
+	if err != nil {
+		return nil, err
+	}
+	c := &Cluster{
+		Config: config, hangups: hangups, needsCheck: make(chan struct{}, 1),
+		servers: map[int32]*Server{}, losses: map[*Server]time.Time{}, turns: newTurns(),
+	}
 	c.tenure, c.endTenure = context.WithCancel(context.Background())
 	c.membership.Store(new(string))
-	return c
+	go hangups.follow(c.noticeHangup)
+	return c, nil
 }
 
-// Membership returns the last result of [Server.ReadMembership]. The watcher renews it every second.
+// Close closes the connections that no session has.
+func (c *Cluster) Close() {
+	c.mu.Lock()
+	c.isClosed = true
+	c.mu.Unlock()
+	c.dropSpares(0)
+	c.hangups.file.Close()
+}
+
+// Membership returns a recent result of [Server.ReadMembership]. The watcher renews it every second.
 func (c *Cluster) Membership() string { return *c.membership.Load() }
 
 // Greeting returns the greeting of the present node.
@@ -65,39 +89,28 @@ func (c *Cluster) currentTenure() (context.Context, turns) {
 	return c.tenure, c.turns
 }
 
-// admit records a new connection, and cuts those to other nodes. A slow login at the last holder only cuts itself.
+// admit records a new connection, and cuts those that it outdates. A slow login at the last holder only cuts itself.
 func (c *Cluster) admit(s *Server, began time.Time) {
-	c.mu.Lock()
-	c.servers[s] = true
-	isNewest := began.After(c.seenAt)
-	isMoved := s.Node != c.node
-	if isNewest {
-		if isMoved && c.node != "" {
-			c.Log.Info("the floating IP has moved", "from", c.node, "to", s.Node)
-			c.Metrics.Failovers.Add(1)
-			c.endTenure()
-			c.tenure, c.endTenure = context.WithCancel(context.Background())
-			c.turns = newTurns()
+	isOutdated := false
+	c.update(func(e *evidence) {
+		if began.After(e.seenAt) {
+			if s.Node != e.node && e.node != "" {
+				c.Log.Info("the floating IP has moved", "from", e.node, "to", s.Node)
+				c.Metrics.Failovers.Add(1)
+				c.endTenure()
+				c.tenure, c.endTenure = context.WithCancel(context.Background())
+				c.turns, e.startedBy = newTurns(), time.Time{}
+			}
+			e.node, e.signal, e.seenAt, c.greeting = s.Node, s.signal, began, s.Greeting
 		}
-		c.node, c.seenAt, c.greeting = s.Node, began, s.Greeting
-	}
-	c.mu.Unlock()
-	if isMoved {
-		c.cutIf(func(other *Server) bool { return other.Node != c.node })
-	}
-}
-
-// cutIf calls isStale with the lock.
-func (c *Cluster) cutIf(isStale func(*Server) bool) {
-	var stale []*Server
-	c.mu.Lock()
-	for s := range c.servers {
-		if isStale(s) {
-			stale = append(stale, s)
+		s.loggedInAt = time.Now()
+		c.servers[s.key] = s
+		if fate := e.outdates(s.origin); fate != Undecided {
+			s.decide(fate)
+			isOutdated = true
 		}
-	}
-	c.mu.Unlock()
-	for _, s := range stale {
+	})
+	if isOutdated {
 		s.Cut()
 	}
 }
@@ -105,7 +118,7 @@ func (c *Cluster) cutIf(isStale func(*Server) bool) {
 func (c *Cluster) forget(s *Server) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	delete(c.servers, s)
+	delete(c.servers, s.key)
 }
 
 // Deadline returns when to give up a command that has just lost its connection. The time counts in which it has

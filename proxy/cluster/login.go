@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"bytes"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -13,6 +14,7 @@ import (
 
 	"github.com/go-mysql-org/go-mysql/mysql"
 
+	"holdfast/internal/movesignal"
 	"holdfast/proxy/wire"
 )
 
@@ -29,7 +31,8 @@ const (
 		mysql.CLIENT_MULTI_STATEMENTS | mysql.CLIENT_PS_MULTI_RESULTS | mysql.CLIENT_CONNECT_ATTRS
 
 	// Capabilities can be offered to a client.
-	Capabilities = ownCapabilities | clientCapabilities | mysql.CLIENT_CONNECT_WITH_DB | mysql.CLIENT_PLUGIN_AUTH_LENENC_CLIENT_DATA
+	Capabilities = ownCapabilities | clientCapabilities | mysql.CLIENT_CONNECT_WITH_DB | mysql.CLIENT_PLUGIN_AUTH_LENENC_CLIENT_DATA |
+		mysql.CLIENT_COMPRESS
 	// ExtendedCapabilities are MariaDB's own capabilities that can be offered to a client.
 	ExtendedCapabilities = wire.BulkOperations | wire.ExtendedMetadata
 
@@ -45,24 +48,35 @@ func dialer() *net.Dialer {
 	}
 }
 
-// logIn logs in on an open socket, and reads the name of the node. The connection keeps the deadline. After an
-// error, it is closed.
+// originQuery reads the name of the node and its signal. A new holder can make its sessions wait until it has caught up.
+const originQuery = "SET STATEMENT wsrep_sync_wait=0 FOR SELECT CAST(CONCAT(@@wsrep_node_name, ' (', @@hostname, ':', @@port, ')') AS BINARY)," +
+	"CAST(@@" + movesignal.Variable + " AS BINARY) LIMIT 1"
+
+// logIn logs in on an open socket, and reads its origin. The connection keeps the deadline. After an error, it is closed.
 func (c *Cluster) logIn(socket net.Conn, login wire.Login, password string, deadline time.Time) (*Server, error) {
-	socket = wire.Fast(socket)
-	s := &Server{Conn: wire.NewConn(socket), cluster: c, socket: socket}
+	s := &Server{cluster: c, key: c.lastKey.Add(1), socket: wire.Fast(socket), isDecided: make(chan struct{})}
+	s.Conn = wire.NewConn(s.socket)
 	_ = socket.SetDeadline(deadline) // an error also fails the read
 	err := s.shakeHands(login, password)
 	if err == nil {
-		var result Result
-		// A new holder can make its sessions wait until it has caught up.
-		result, err = s.Exec("SET STATEMENT wsrep_sync_wait=0 FOR SELECT CONCAT(@@wsrep_node_name, ' (', @@hostname, ':', @@port, ')') LIMIT 1")
-		if err == nil && len(result.Row) == 1 {
-			s.Node = result.Row[0]
-			return s, nil
-		}
+		s.origin, err = s.readOrigin()
 	}
-	socket.Close()
-	return nil, firstOf(err, wire.ErrMalformed)
+	if err == nil {
+		err = c.hangups.add(socket, s.key)
+	}
+	if err != nil {
+		socket.Close()
+		return nil, err
+	}
+	return s, nil
+}
+
+func (s *Server) readOrigin() (origin, error) {
+	result, err := s.Exec(originQuery)
+	if row := result.Row(); err == nil && len(row) == 2 {
+		return origin{Node: row[0], signal: movesignal.Signal(row[1])}, nil
+	}
+	return origin{}, firstOf(err, wire.ErrMalformed)
 }
 
 func (s *Server) shakeHands(login wire.Login, password string) error {
@@ -81,21 +95,36 @@ func (s *Server) shakeHands(login wire.Login, password string) error {
 		login.Capabilities |= mysql.CLIENT_CONNECT_WITH_DB
 	}
 	login.Extended &= ExtendedCapabilities
-	login.Plugin, login.Proof = mysql.AUTH_NATIVE_PASSWORD, mysql.CalcNativePassword(s.Greeting.Salt, []byte(password))
+	s.salt = s.Greeting.Salt
+	login.Plugin, login.Proof = mysql.AUTH_NATIVE_PASSWORD, mysql.CalcNativePassword(s.salt, []byte(password))
 	packet = login.Packet()
 	if err := s.Send(packet[:wire.TLSRequestSize]); err != nil {
 		return err
 	}
 	// VerifyConnection replaces the usual check.
 	s.Conn.Conn = tls.Client(s.socket, &tls.Config{InsecureSkipVerify: true, VerifyConnection: s.cluster.verify, DynamicRecordSizingDisabled: true}) //nolint:gosec // see above
+	return s.authenticate(packet, password)
+}
+
+// ChangeUser gives the connection a new session. After an error of the server, it has a new session of the old user.
+func (s *Server) ChangeUser(login wire.Login, password string) error {
+	login.Capabilities = login.Capabilities&clientCapabilities | ownCapabilities
+	login.Plugin, login.Proof = mysql.AUTH_NATIVE_PASSWORD, mysql.CalcNativePassword(s.salt, []byte(password))
+	s.Sequence, s.TransactionState, s.Characteristics = 0, "", ""
+	return s.authenticate(login.ChangeUserPacket(), password)
+}
+
+// authenticate sends the packet of a login, and answers each challenge.
+func (s *Server) authenticate(packet []byte, password string) error {
 	for {
-		if err := s.Send(packet); err != nil {
+		err := s.Send(packet)
+		if err != nil {
 			return err
 		}
 		if packet, err = s.readLoginPacket(); err != nil || packet[0] == mysql.OK_HEADER {
 			return err
 		}
-		if packet, err = provePassword(packet, password); err != nil {
+		if packet, err = s.provePassword(packet, password); err != nil {
 			return err
 		}
 	}
@@ -113,12 +142,13 @@ func (s *Server) readLoginPacket() ([]byte, error) {
 }
 
 // provePassword answers the request for another plugin.
-func provePassword(request []byte, password string) ([]byte, error) {
+func (s *Server) provePassword(request []byte, password string) ([]byte, error) {
 	const ed25519SaltSize = 32
 	plugin, salt := wire.ParseSwitch(request)
 	switch {
 	case plugin == mysql.AUTH_NATIVE_PASSWORD && len(salt) >= wire.SaltSize:
-		return mysql.CalcNativePassword(salt[:wire.SaltSize], []byte(password)), nil
+		s.salt = bytes.Clone(salt[:wire.SaltSize])
+		return mysql.CalcNativePassword(s.salt, []byte(password)), nil
 	case plugin == mysql.AUTH_MARIADB_ED25519 && len(salt) >= ed25519SaltSize:
 		return mysql.CalcEd25519Password(salt[:ed25519SaltSize], password)
 	}
@@ -146,9 +176,42 @@ func (c *Cluster) verify(state tls.ConnectionState) error {
 	return nil
 }
 
-// Connect makes one attempt to log in. It ends when ctx ends, or when the watcher finds another node at the address.
-// The connection keeps the deadline of ctx.
+// Connect is like Dial, but prefers a spare.
 func (c *Cluster) Connect(ctx context.Context, login wire.Login, password string) (*Server, error) {
+	s := c.takeSpare(login)
+	if s == nil {
+		return c.Dial(ctx, login, password)
+	}
+	deadline, _ := ctx.Deadline()
+	_ = s.SetDeadline(deadline) // an error also fails the read
+	err := s.reuse(login, password)
+	if err == nil {
+		s.IsReused = true
+		return s, nil
+	}
+	s.Quit()
+	if Code(err) == 0 || IsCrowded(err) {
+		return c.Dial(ctx, login, password)
+	}
+	return nil, err
+}
+
+// Dial makes a new connection. At a limit of connections, the spares make room.
+func (c *Cluster) Dial(ctx context.Context, login wire.Login, password string) (*Server, error) {
+	s, err := c.dial(ctx, login, password)
+	if !IsCrowded(err) {
+		return s, err
+	}
+	if hadSpares := c.dropSpares(0); !hadSpares {
+		return nil, err
+	}
+	time.Sleep(pauseAfter(0)) // the server counts a connection for a moment after its end
+	return c.dial(ctx, login, password)
+}
+
+// dial makes one attempt to log in. It ends when ctx ends, or when the watcher finds another node at the address.
+// The connection keeps the deadline of ctx.
+func (c *Cluster) dial(ctx context.Context, login wire.Login, password string) (*Server, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	tenure, logins := c.currentTenure()

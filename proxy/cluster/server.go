@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"fmt"
 	"net"
 	"sync/atomic"
 	"time"
@@ -14,14 +13,23 @@ import (
 // Server is a connection to a node, after its login. It has CLIENT_SESSION_TRACK and CLIENT_DEPRECATE_EOF.
 type Server struct {
 	*wire.Conn
+	origin
 	Greeting wire.Greeting
-	Node     string
+	IsReused bool // an earlier client had the connection
 	// The server reports these only when they change, to whichever statement comes next.
 	TransactionState, Characteristics string
 
-	cluster *Cluster
-	socket  net.Conn
-	isCut   atomic.Bool
+	cluster   *Cluster
+	key       int32
+	socket    net.Conn
+	salt      []byte // the last challenge of mysql_native_password
+	handshake handshake
+	sparedAt  time.Time
+
+	isCut, isLost atomic.Bool
+	fate          atomic.Uint32
+	isDecided     chan struct{}
+	onFate        atomic.Pointer[func()]
 }
 
 // Cut closes the connection. Any goroutine may call it, and it ends a read or a write that waits.
@@ -32,11 +40,12 @@ func (s *Server) Cut() {
 	}
 }
 
-// IsCut reports whether the connection is closed.
-func (s *Server) IsCut() bool { return s.isCut.Load() }
+// IsLost reports whether either side has closed the connection.
+func (s *Server) IsLost() bool { return s.isCut.Load() || s.isLost.Load() }
 
 // Quit closes the connection in the way that the server does not log.
 func (s *Server) Quit() {
+	s.onFate.Store(nil)
 	_ = s.SetDeadline(time.Now().Add(time.Second))
 	s.Discard()
 	s.AddCommand([]byte{mysql.COM_QUIT})
@@ -61,25 +70,29 @@ func (s *Server) ParseOK(packet []byte) (wire.OK, error) {
 // Result is the answer to one of the proxy's own statements.
 type Result struct {
 	wire.OK
-	Row []string // the last one
+	Rows [][]string
+}
+
+// Row returns the last row, or nil.
+func (r Result) Row() []string {
+	if len(r.Rows) == 0 {
+		return nil
+	}
+	return r.Rows[len(r.Rows)-1]
 }
 
 // Exec runs a statement. An error of the server has the type *mysql.MyError, and leaves the connection usable.
 func (s *Server) Exec(sql string) (Result, error) { return s.Run(wire.Query(sql)) }
 
-// ReadMembership returns Galera's number for the present members of the cluster. With isCausal, the node first catches
-// up, and fails if it is not primary. Otherwise the result becomes that of [Cluster.Membership].
-func (s *Server) ReadMembership(isCausal bool) (string, error) {
-	wait := map[bool]int{false: 0, true: 1}[isCausal]
-	result, err := s.Exec(fmt.Sprintf("SET STATEMENT wsrep_sync_wait=%d FOR SELECT CAST(MAX(variable_value) AS BINARY) "+
-		"FROM information_schema.global_status WHERE variable_name='wsrep_cluster_conf_id' LIMIT 1", wait))
-	if err != nil || len(result.Row) != 1 {
+// ReadMembership returns Galera's number for the present members of the cluster. The node first catches up, and fails if it
+// is not primary.
+func (s *Server) ReadMembership() (string, error) {
+	result, err := s.Exec("SET STATEMENT wsrep_sync_wait=1 FOR SELECT CAST(MAX(variable_value) AS BINARY) " +
+		"FROM information_schema.global_status WHERE variable_name='wsrep_cluster_conf_id' LIMIT 1")
+	if err != nil || len(result.Row()) != 1 {
 		return "", firstOf(err, wire.ErrMalformed)
 	}
-	if !isCausal {
-		s.cluster.membership.Store(&result.Row[0])
-	}
-	return result.Row[0], nil
+	return result.Row()[0], nil
 }
 
 // Run sends commands at once, and returns the last result with the rows and changes of all, or the first error. Each
@@ -91,10 +104,15 @@ func (s *Server) Run(commands ...[]byte) (Result, error) {
 	if err := s.Flush(); err != nil {
 		return Result{}, err
 	}
+	return s.read(len(commands))
+}
+
+// read reads the answers to a number of commands.
+func (s *Server) read(left int) (Result, error) {
 	var all Result
 	var refusal error
-	for left := len(commands); left > 0; {
-		end, err := s.readResult(&all.Row)
+	for left > 0 {
+		end, err := s.readResult(&all.Rows)
 		if err != nil {
 			return all, firstOf(refusal, err)
 		}
@@ -122,8 +140,8 @@ func firstOf(first, second error) error {
 	return second
 }
 
-// readResult returns the packet that ends a result, and stores its last row.
-func (s *Server) readResult(row *[]string) ([]byte, error) {
+// readResult returns the packet that ends a result, and appends its rows.
+func (s *Server) readResult(rows *[][]string) ([]byte, error) {
 	const limit = 1 << 20
 	packet, err := s.ReadChunk(limit)
 	if err != nil || len(packet) == 0 || wire.IsError(packet) || packet[0] == mysql.OK_HEADER {
@@ -135,7 +153,9 @@ func (s *Server) readResult(row *[]string) ([]byte, error) {
 			return packet, err
 		}
 		if columns <= 0 {
-			*row, err = wire.ParseRow(packet)
+			var row []string
+			row, err = wire.ParseRow(packet)
+			*rows = append(*rows, row)
 		}
 	}
 	return nil, err

@@ -3,6 +3,7 @@ package cluster
 import (
 	"context"
 	"errors"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -23,16 +24,28 @@ const (
 	reportAfter = 2 * time.Second
 )
 
-// watcher keeps one connection, and opens others only while that one gives no answer. It finishes each login that it
-// has begun, because the server logs the others, and counts them for max_connect_errors.
+// watcher keeps one connection, and opens others only while that one gives no answer, or for a check. It finishes each login
+// that it has begun, because the server logs the others, and counts them for max_connect_errors.
 type watcher struct {
 	*Cluster
-	answers   chan answer
 	logins    atomic.Int32 // that have begun, and not ended
-	attempts  int
+	account   atomic.Int32 // grows with each refusal, so that one bad account does not stop the watcher
 	pings     int
 	busyUntil time.Time
 	isRefused bool // the address answers, but lets the watcher not log in
+
+	// with the lock of the cluster:
+	observed     observation
+	observedNode string
+	observedAt   time.Time
+}
+
+// round is the wait for one answer.
+type round struct {
+	context.Context //nolint:containedctx // it ends with the first answer
+	answers         chan answer
+	began           time.Time
+	dials           atomic.Int32 // that have begun, and not ended
 }
 
 // answer is the end of a ping or of a login.
@@ -43,53 +56,78 @@ type answer struct {
 
 // Watch follows the floating IP until ctx ends.
 func (c *Cluster) Watch(ctx context.Context) {
-	w := &watcher{Cluster: c, answers: make(chan answer)}
-	var s *Server
-	for {
-		if s = w.awaitAnswer(ctx, s); s == nil {
-			return
+	var chores sync.WaitGroup
+	defer chores.Wait()
+	chores.Go(func() {
+		for ticks := time.Tick(spareTime / 4); ctx.Err() == nil; {
+			c.dropSpares(spareTime)
+			c.update(func(*evidence) {}) // some fates only need time
+			select {
+			case <-ticks:
+			case <-ctx.Done():
+			}
 		}
-		time.Sleep(pingInterval)
-		if ctx.Err() != nil {
+	})
+	w := &watcher{Cluster: c}
+	for s := w.awaitAnswer(ctx, nil, false); s != nil; {
+		select {
+		case <-ctx.Done():
 			s.Quit()
 			return
+		case <-c.needsCheck:
+			s = w.awaitAnswer(ctx, s, true)
+		case <-time.After(pingInterval):
+			s = w.awaitAnswer(ctx, s, false)
 		}
 	}
 }
 
-// awaitAnswer pings on a connection, if there is one. It returns the first connection that answers, or nil when ctx ends.
-func (w *watcher) awaitAnswer(ctx context.Context, current *Server) *Server {
-	round, cancel := context.WithCancel(ctx)
+// awaitAnswer returns the first connection that answers, or nil when ctx ends. It pings on the present one, if there is one.
+// A check begins with a login instead, because a server that stops or drains still answers on some old connections.
+func (w *watcher) awaitAnswer(ctx context.Context, current *Server, isCheck bool) *Server {
+	r := &round{answers: make(chan answer), began: time.Now()}
+	var cancel context.CancelFunc
+	r.Context, cancel = context.WithCancel(ctx)
 	defer cancel()
 	next := time.NewTimer(0)
-	if current != nil {
+	unused := current
+	if current != nil && !isCheck {
 		if next.Reset(pingPatience); time.Now().Before(w.busyUntil) {
 			next.Reset(busyPatience)
 		}
 		w.pings++
-		go w.ping(round, current, w.pings%int(time.Second/pingInterval) == 0)
+		go w.ping(r, current, w.pings%int(time.Second/pingInterval) == 0)
+		unused = nil
 	}
-	for began := time.Now(); ; {
+	for refusals := 0; ; {
 		select {
 		case <-ctx.Done():
+			if unused != nil {
+				unused.Quit()
+			}
 			return nil
 		case <-next.C:
-			w.noteSilence(began)
-			w.attempts++
-			go w.logIn(round, w.attempts)
-			next.Reset(w.pause(time.Since(began)))
-		case a := <-w.answers:
+			w.noteSilence(r.began)
+			go w.logIn(r)
+			next.Reset(w.pause(time.Since(r.began)))
+		case a := <-r.answers:
 			switch {
 			case a.err == nil:
-				if time.Since(began) > pingPatience && current != nil && !current.IsCut() {
+				if time.Since(r.began) > pingPatience && current != nil && !current.IsLost() && !isCheck {
 					w.busyUntil = time.Now().Add(busyTime)
 				}
-				w.noteAnswer()
+				if unused != nil {
+					go unused.Quit()
+				}
+				w.noteAnswer(r, isCheck || a.server != current)
 				return a.server
 			case a.server != nil: // the ping
 				next.Reset(0)
+			case unused != nil && isRefusal(a.err):
+				go w.ping(r, unused, true)
+				unused = nil
 			default:
-				w.noteFailure(a.err)
+				refusals = w.noteFailure(a.err, refusals)
 			}
 		}
 	}
@@ -105,45 +143,57 @@ func (w *watcher) pause(waited time.Duration) time.Duration {
 	return pauseAfter(waited)
 }
 
-func (w *watcher) ping(round context.Context, s *Server, readsMembership bool) {
+func (w *watcher) ping(r *round, s *Server, observes bool) {
 	_ = s.SetDeadline(time.Now().Add(loginTimeout))
-	if readsMembership {
-		if _, err := s.ReadMembership(false); err != nil && !isRefusal(err) {
-			s.Cut() // the ping fails
-		}
+	var err error
+	if observes {
+		s.pollRoutines()
+		err = w.observe(s)
+	} else {
+		_, err = s.Run([]byte{mysql.COM_PING})
 	}
-	_, err := s.Run([]byte{mysql.COM_PING})
 	if err != nil {
 		s.Cut()
 	}
-	w.deliver(round, answer{s, err})
+	r.deliver(answer{s, err})
 }
 
-// logIn uses the accounts in turn, so that one that the server refuses does not stop the watcher.
-func (w *watcher) logIn(round context.Context, attempt int) {
+func (w *watcher) logIn(r *round) {
 	const utf8mb4 = 45
-	accounts := w.Credentials.Accounts()
-	account := accounts[(attempt-1)%len(accounts)]
+	accounts, turn := w.Credentials.Accounts(), w.account.Load()
+	account := accounts[int(turn)%len(accounts)]
 	began := time.Now()
-	socket, err := dialer().DialContext(round, "tcp", w.Address)
+	earlier := r.dials.Add(1) - 1
+	socket, err := dialer().DialContext(r, "tcp", w.Address)
+	// No KILL keeps an address from answering. An earlier attempt that still waits has found it silent.
+	if waiting := r.dials.Add(-1); r.Err() == nil && (err != nil || earlier > 0 && waiting > 0) {
+		w.update(func(e *evidence) { e.signAt = time.Now() })
+	}
 	var s *Server
 	if err == nil {
 		w.logins.Add(1)
 		s, err = w.Cluster.logIn(socket, wire.Login{User: account.User, Collation: utf8mb4}, account.Password, began.Add(loginTimeout))
 		w.logins.Add(-1)
 	}
+	if isRefusal(err) {
+		w.account.CompareAndSwap(turn, turn+1)
+	}
 	if err == nil {
 		w.admit(s, began)
+		if err = w.observe(s); err != nil {
+			s.Cut()
+			s = nil
+		}
 	}
-	w.deliver(round, answer{s, err})
+	r.deliver(answer{s, err})
 }
 
-func (w *watcher) deliver(round context.Context, a answer) {
-	if round.Err() == nil {
+func (r *round) deliver(a answer) {
+	if r.Err() == nil {
 		select {
-		case w.answers <- a:
+		case r.answers <- a:
 			return
-		case <-round.Done():
+		case <-r.Done():
 		}
 	}
 	if a.err == nil {
@@ -163,33 +213,45 @@ func (w *watcher) noteSilence(began time.Time) {
 		w.Log.Warn("the cluster does not answer; clients wait", "address", w.Address, "limit", w.GiveUpAfter)
 	}
 	if silence > w.GiveUpAfter && !w.isRefused {
-		w.cutIf(func(*Server) bool { return time.Since(w.seenAt) > w.GiveUpAfter })
+		w.cutIf(func(*Server) Fate {
+			if time.Since(w.seenAt) > w.GiveUpAfter {
+				return Failed
+			}
+			return Undecided
+		})
 	}
 }
 
-func isRefusal(err error) bool {
-	_, isError := errors.AsType[*mysql.MyError](err)
-	return isError || errors.Is(err, ErrUntrusted)
-}
+func isRefusal(err error) bool { return Code(err) != 0 || errors.Is(err, ErrUntrusted) }
 
-// noteFailure keeps the sessions of a server that only refuses the watcher, for example with too many connections.
-func (w *watcher) noteFailure(err error) {
+// noteFailure keeps the sessions of a server that only refuses the watcher, for example with too many connections. It returns
+// how often the round was refused for its account. If no account can log in, no session can go on, so that is a check too.
+func (w *watcher) noteFailure(err error, refusals int) int {
 	isRefused := isRefusal(err)
 	if isRefused && !w.isRefused {
 		w.Log.Warn("the watcher cannot log in, so a failover may be noticed late", "error", err)
 	}
-	if w.isRefused = isRefused; isRefused {
-		w.mu.Lock()
-		w.silentSince = time.Now()
-		w.mu.Unlock()
+	if w.isRefused = isRefused; !isRefused {
+		return refusals
 	}
+	if !IsCrowded(err) && !IsTransient(err) && !errors.Is(err, ErrUntrusted) {
+		refusals++
+	}
+	w.update(func(e *evidence) {
+		if w.silentSince = time.Now(); refusals >= len(w.Credentials.Accounts()) {
+			e.checkedAt = w.silentSince
+		}
+	})
+	return refusals
 }
 
-func (w *watcher) noteAnswer() {
-	w.mu.Lock()
-	w.silentSince, w.isRefused = time.Time{}, false
-	node := w.node
-	w.mu.Unlock()
+func (w *watcher) noteAnswer(r *round, isCheck bool) {
+	var node string
+	w.update(func(e *evidence) {
+		if w.silentSince, w.isRefused, node = (time.Time{}), false, e.node; isCheck {
+			e.checkedAt = r.began
+		}
+	})
 	if !w.Metrics.IsClusterUp.Swap(true) {
 		w.Log.Info("the cluster answers", "node", node)
 	}

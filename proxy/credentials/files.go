@@ -169,13 +169,3 @@ func (f *Files) Passwords(user string) []string {
 	}
 	return passwords
 }
-
-// Lookup returns the account of a user.
-func (f *Files) Lookup(user string) (Account, bool) {
-	for _, account := range f.Accounts() {
-		if account.User == user {
-			return account, true
-		}
-	}
-	return Account{}, false
-}

@@ -14,17 +14,20 @@ import (
 
 // Metrics has all numbers. Its zero value is ready for use.
 type Metrics struct {
-	IsClusterUp     atomic.Bool
-	HasFileProblems func() bool
-	Sessions        atomic.Int64
-	Failovers       atomic.Int64
-	RefusedLogins   atomic.Int64
-	Unmarked        atomic.Int64
-	Reconnects      atomic.Int64
-	ReconnectTime   atomic.Int64 // in nanoseconds
-	Commits         Counters     // by outcome
-	Replays         Counters     // by outcome
-	Ended           Counters     // by reason
+	IsClusterUp      atomic.Bool
+	HasFileProblems  func() bool
+	Pinned           func() map[string]int64 // sessions by reason
+	Sessions         atomic.Int64
+	Reused           atomic.Int64
+	RefusedForMemory atomic.Int64
+	Failovers        atomic.Int64
+	RefusedLogins    atomic.Int64
+	Unmarked         atomic.Int64
+	Reconnects       atomic.Int64
+	ReconnectTime    atomic.Int64 // in nanoseconds
+	Commits          Counters     // by outcome
+	Replays          Counters     // by outcome
+	Ended            Counters     // by reason
 }
 
 // Counters are counters with one label.
@@ -59,6 +62,9 @@ func (m *Metrics) ServeHTTP(w http.ResponseWriter, _ *http.Request) {
 	gauge("cluster_up", "Whether a node answers at the floating IP.", number[m.IsClusterUp.Load()])
 	gauge("files_ok", "Whether the files of --ca and --account could be read again.", number[!m.HasFileProblems()])
 	gauge("sessions", "Clients that are logged in.", m.Sessions.Load())
+	printSeries(w, "pinned_sessions", "gauge", "reason", "Sessions with a state that a failover cannot restore.", m.Pinned())
+	counter("reused_connections_total", "Clients that got a connection which another client had just left.", m.Reused.Load())
+	counter("refused_for_memory_total", "Statements and logins that the proxy refused for lack of memory.", m.RefusedForMemory.Load())
 	counter("failovers_total", "Times that another node answered at the floating IP.", m.Failovers.Load())
 	counter("refused_logins_total", "Logins with an unknown user or a wrong password.", m.RefusedLogins.Load())
 	counter("unmarked_writes_total", "Writes for which the server refused the mark. A failover would end their session.", m.Unmarked.Load())
@@ -81,8 +87,11 @@ func printMetric(w io.Writer, name, kind, help string, value any) {
 }
 
 func (c *Counters) print(w io.Writer, name, label, help string) {
-	printHeader(w, name, "counter", help)
-	values := c.Values()
+	printSeries(w, name, "counter", label, help, c.Values())
+}
+
+func printSeries(w io.Writer, name, kind, label, help string, values map[string]int64) {
+	printHeader(w, name, kind, help)
 	for _, value := range slices.Sorted(maps.Keys(values)) {
 		fmt.Fprintf(w, "%s%s{%s=%q} %d\n", prefix, name, label, value, values[value])
 	}

@@ -11,12 +11,8 @@ import (
 	"holdfast/proxy/wire"
 )
 
-const (
-	// flushSize is how much of a result is collected before the client gets it.
-	flushSize = 32 << 10
-	// sampleSize is how much of its rows a statement of a transaction keeps; see clock.go.
-	sampleSize = 1 << 10
-)
+// flushSize is how much of a result is collected before the client gets it.
+const flushSize = 32 << 10
 
 var (
 	errClientGone = errors.New("the client has closed its connection")
@@ -33,8 +29,8 @@ type answer struct {
 	earlier []wire.Change  // of the results before the last one
 	results int            // before the last one
 	rows    int
-	sample  []byte
-	digest  uint64 // of all that a client can act on
+	tail    *wire.OK // the result of a comment after the semicolon
+	digest  uint64   // of all that a client can act on
 }
 
 // output passes an answer to the client. If the command runs again, it skips the chunks that the client has, and
@@ -148,6 +144,13 @@ func (s *Session) readAnswer(r *request, out *output) (answer, error) {
 	rd := reader{Session: s, request: r, out: out}
 	err := rd.readResult()
 	for err == nil && rd.err == nil && rd.Status&mysql.SERVER_MORE_RESULTS_EXISTS != 0 {
+		if r.Has(statement.EndsWithComment) && r.Kind != statement.Once {
+			err = rd.readTail()
+			break
+		}
+		if r.wrapping != unwrapped { // the client would take the first result for committed
+			return rd.answer, &endError{reason: notRepeatable, cause: errors.New("the server has found a second statement in the query")}
+		}
 		out.addOK(rd.OK, s.state.tracking)
 		rd.earlier, rd.OK = append(rd.earlier, rd.Changes...), wire.OK{}
 		if rd.results++; r.Kind != statement.Setting {
@@ -176,6 +179,26 @@ func (rd *reader) next() ([]byte, error) {
 		return nil, wire.ErrMalformed
 	}
 	return chunk, err
+}
+
+// readTail reads the result of an empty statement. It stays behind that of the statement before it, which may not be committed yet.
+func (rd *reader) readTail() error {
+	packet, err := rd.next()
+	if err != nil {
+		return err
+	}
+	if wire.IsError(packet) {
+		return wire.ParseError(packet)
+	}
+	if len(packet) == 0 || packet[0] != mysql.OK_HEADER {
+		return wire.ErrMalformed
+	}
+	tail, err := rd.server.ParseOK(packet)
+	if tail.Status&mysql.SERVER_MORE_RESULTS_EXISTS != 0 {
+		return wire.ErrMalformed
+	}
+	rd.tail, rd.earlier = &tail, tail.Changes
+	return err
 }
 
 // end records the last packet of a result.
@@ -241,7 +264,7 @@ func (rd *reader) readDefinitions(count int) error {
 }
 
 func (rd *reader) readRows(needsSeparator bool) error {
-	out, keepsSample := rd.out, rd.state.inTransaction() || !rd.state.isAutocommit()
+	out := rd.out
 	separatorEnd := 0 // in the pending bytes
 	for rows := 0; ; {
 		chunk, err := rd.next()
@@ -267,14 +290,11 @@ func (rd *reader) readRows(needsSeparator bool) error {
 		if !out.isInRow {
 			rows, rd.rows = rows+1, rd.rows+1
 		}
-		if keepsSample {
-			rd.sample = append(rd.sample, chunk[:min(len(chunk), sampleSize-len(rd.sample))]...)
-		}
 		if err := out.add(chunk); err != nil {
 			return err
 		}
 		mayBeOut := rows == 1 && !out.isInRow
-		if !mayBeOut && out.isLive() && len(out.client.Pending()) >= flushSize {
+		if !mayBeOut && out.isLive() && out.client.PendingSize() >= flushSize {
 			if err := out.flush(); err != nil {
 				return err
 			}
@@ -291,6 +311,9 @@ func (rd *reader) passFile(request []byte) error {
 	if err := errors.Join(rd.out.add(request), rd.out.flush()); err != nil {
 		return err
 	}
+	budget := rd.client.Budget // a part of a file cannot be refused alone
+	rd.client.Budget = nil
+	defer func() { rd.client.Budget = budget }()
 	for isInPacket := false; ; {
 		chunk, err := rd.client.ReadChunk(wire.MaxChunk)
 		if err != nil {

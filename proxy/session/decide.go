@@ -2,7 +2,11 @@ package session
 
 import (
 	"fmt"
+	"math"
 	"slices"
+	"time"
+
+	"github.com/go-mysql-org/go-mysql/mysql"
 
 	"holdfast/proxy/statement"
 )
@@ -17,6 +21,10 @@ const (
 	changedState     reason = "changed_state"
 	namedLock        reason = "named_lock"
 	lockedTables     reason = "locked_tables"
+	temporaryTable   reason = "temporary_table"
+	sqlPrepare       reason = "sql_prepare"
+	snapshot         reason = "snapshot"
+	endedByServer    reason = "ended_by_server"
 	notRepeatable    reason = "not_repeatable"
 	unmarkedCommit   reason = "unmarked_commit"
 	hiddenWrite      reason = "hidden_write"
@@ -32,11 +40,15 @@ const (
 
 func explanations() map[reason]string {
 	return map[reason]string{
-		unknownStatement: "it ran a statement whose effect on the session is not known, such as PREPARE, XA or CREATE TEMPORARY TABLE",
+		unknownStatement: "it ran a statement whose effect on the session is not known, such as HANDLER, SET ROLE or BEGIN NOT ATOMIC",
 		unknownVariable:  "it set a system variable or a character set that cannot be restored",
 		userVariable:     "it has a user variable that was not set to a constant",
 		changedState:     "the server reported a change of state without its value, for example from a trigger",
-		namedLock:        "it used GET_LOCK",
+		namedLock:        "it held a lock of GET_LOCK, or ran a routine or a trigger that takes one",
+		temporaryTable:   "it had a temporary table",
+		sqlPrepare:       "it had a statement of SQL's PREPARE",
+		snapshot:         "its transaction began WITH CONSISTENT SNAPSHOT, and no other connection can read that snapshot",
+		endedByServer:    "the server or an administrator ended it, with a timeout or KILL",
 		lockedTables:     "it held LOCK TABLES",
 		notRepeatable:    "a statement was running that can commit by itself, such as DDL, CALL or several statements in one query",
 		unmarkedCommit:   "a commit without a mark was running",
@@ -45,7 +57,7 @@ func explanations() map[reason]string {
 		resultDiffers:    "the repeated query did not begin with the rows that the client has received",
 		lostState:        "the client read warnings, FOUND_ROWS(), a sequence's last value or a cursor of the old connection",
 		turnedBack:       "the cluster lacks a commit of the session, as after a restore or a forced bootstrap",
-		tooManyLosses:    "one command lost its connection too often",
+		tooManyLosses:    "one command lost its connection too often; it may be what crashes the servers",
 		refusedByServer:  "the server refused to restore it",
 		clusterAway:      "no node accepted it in the time of --give-up-after",
 		tooLarge:         "the client sent more than max_allowed_packet allows",
@@ -65,20 +77,52 @@ func (e *endError) Error() string {
 	return fmt.Sprintf("%s: %v", explanations()[e.reason], e.cause)
 }
 
-// maxLosses limits how often a command runs, since it may be what crashes the servers.
-const maxLosses = 4
+const (
+	// maxCrashes limits how often a command can be running when its server fails, since it may be what crashes the servers.
+	maxCrashes = 2
+	// maxLosses limits all new connections of a command.
+	maxLosses = 4
+)
 
 // obstacle returns why a session cannot go on after its connection was lost during a request, or "".
 func obstacle(st *state, r *request) reason {
+	acquires := slices.IndexFunc(r.Effects, func(e statement.Effect) bool { return !e.Releases })
 	switch {
 	case st.obstacle() != "":
 		return st.obstacle()
-	case r.wasSent && r.Kind == statement.Once:
+	case !r.wasSent:
+		return ""
+	case r.Kind == statement.Once:
 		return notRepeatable
-	case r.wasSent && r.isUnmarked:
+	case r.isUnmarked:
 		return unmarkedCommit
+	case acquires >= 0:
+		return reasonFor(r.Effects[acquires].Class)
 	}
 	return ""
+}
+
+// idleLimit returns how long the server would wait for the next command.
+func idleLimit(st *state) time.Duration {
+	names := []string{"wait_timeout"}
+	switch {
+	case st.hasWritten:
+		names = []string{"idle_write_transaction_timeout", "idle_transaction_timeout", "wait_timeout"}
+	case st.inTransaction():
+		names = []string{"idle_readonly_transaction_timeout", "idle_transaction_timeout", "wait_timeout"}
+	}
+	for _, name := range names {
+		if seconds := st.number(name); seconds > 0 {
+			return time.Duration(seconds) * time.Second
+		}
+	}
+	return math.MaxInt64
+}
+
+// mayRetry reports whether a write with autocommit runs again after an error, as Galera would do without the wrapping.
+func mayRetry(st *state, r *request, code uint16) bool {
+	return code == mysql.ER_LOCK_DEADLOCK && r.Kind == statement.Write && r.isAlone && st.obstacle() == "" &&
+		len(r.Effects) == 0 && r.retries < st.number("wsrep_retry_autocommit")
 }
 
 // fenced is what a fence has read, beside what the session expects.
@@ -103,17 +147,40 @@ func (f fenced) resolve() (isCommitted bool, obstacle reason) {
 	return false, notRepeatable
 }
 
-// classify also knows the variables. What only looks like one can commit: SET PASSWORD.
+// classify also knows the variables. One that is not listed may change how statements commit.
 func classify(sql []byte, mode statement.Mode) statement.Statement {
 	s := statement.Classify(sql, mode)
-	if slices.ContainsFunc(s.Variables, isUnknownVariable) {
-		s.Kind = statement.Once
+	addVariables(&s)
+	if s.First != nil {
+		addVariables(s.First)
 	}
 	return s
 }
 
+func addVariables(s *statement.Statement) {
+	for _, name := range s.Variables {
+		if isUnknownVariable(name) {
+			isDefault := slices.Contains(s.Defaults, name) && len(s.Variables) == len(s.Defaults)
+			s.Effects = append(s.Effects, statement.Effect{Holding: statement.Holding{Class: statement.SystemVariable, Name: name}, Releases: isDefault})
+		}
+	}
+	if slices.ContainsFunc(s.Overrides, isTracking) {
+		s.Traits |= statement.Unknown
+	}
+	if s.Variables = append(s.Variables, s.Overrides...); s.Has(statement.Unknown) || slices.ContainsFunc(s.Variables, isUnknownVariable) {
+		s.Kind = statement.Once
+	}
+}
+
 func isUnknownVariable(name string) bool {
-	return !isTracking(name) && !slices.Contains(restorable, canonicalName(name))
+	return !isTracking(name) && !isRestorable(canonicalName(name))
+}
+
+// explainsChange reports whether the text of a request accounts for a change of state that the server reports.
+func explainsChange(r *request, database string) bool {
+	// The server goes to the database of a prepared statement and back, and reports that as a change.
+	isElsewhere := r.prepared != nil && r.prepared.settings.database != database && r.Kind != statement.Once
+	return isElsewhere || r.Has(statement.SetsVariables) && !r.Has(statement.Mixes|statement.Nests)
 }
 
 // mayCommit reports whether a statement can commit an open transaction, and can run again afterwards.
@@ -123,11 +190,7 @@ func mayCommit(s *statement.Statement) bool {
 
 // commitsWithoutMark reports whether a request may have tried a commit that no fence can resolve. st is the state before it.
 func commitsWithoutMark(st *state, r *request) bool {
-	if st.obstacle() != "" { // its status is not followed through errors
-		return true
-	}
-	isAlone := st.isAutocommit() && !st.inTransaction() && r.wrapping == unwrapped
-	return r.Kind == statement.Once || r.isUnmarked || r.Kind == statement.Read && isAlone
+	return st.obstacle() != "" || r.Kind == statement.Once || r.isUnmarked || r.Kind == statement.Read && st.isAlone() && r.wrapping == unwrapped
 }
 
 // wrapping is a transaction of the proxy around a statement with autocommit.
@@ -141,8 +204,7 @@ const (
 
 // protection returns what must precede a request: a transaction, a mark, or both.
 func protection(st *state, isMarked bool, r *request) (w wrapping, needsMark bool) {
-	isAlone := st.isAutocommit() && !st.inTransaction()
-	switch {
+	switch isAlone := st.isAlone(); {
 	case isAlone && r.Kind == statement.Write:
 		return withMark, true
 	case isAlone && r.Kind == statement.Read && r.wasSent:

@@ -1,8 +1,8 @@
 package session
 
 import (
+	"strings"
 	"testing"
-	"time"
 
 	"github.com/go-mysql-org/go-mysql/mysql"
 
@@ -56,33 +56,13 @@ func TestProtection(t *testing.T) {
 	}
 }
 
-func TestFindTimes(t *testing.T) {
-	at := func(text string) time.Time {
-		parsed, _ := time.Parse("2006-01-02 15:04:05.999999", "2026-03-01 "+text)
-		return parsed
-	}
-	entries := []entry{
-		{time: at("10:15:00.0004"), sample: []byte("2026-03-01 15:59:59")}, // in another zone, and before the estimate's second
-		{time: at("10:15:00.1")},
-		{time: at("10:15:00.2"), sample: []byte("\x0b\xea\x07\x03\x01\x0a\x0f\x00\xa1\x86\x01\x00")},
-		{time: at("10:15:07.5"), sample: []byte("2020-01-01 00:00:00")},
-	}
-	for i, expected := range []string{"10:14:59.999999", "10:15:00.100001", "10:15:00.100001", "10:15:07.5"} {
-		if got := findTimes(entries)[i]; !got.Equal(at(expected)) {
-			t.Errorf("entry %d: got %s, expected %s", i, got, expected)
-		}
-	}
-}
-
-// FuzzRowsAndParameters: a guessed time is near its estimate, and an execution keeps its bytes.
-func FuzzRowsAndParameters(f *testing.F) {
+func FuzzParameters(f *testing.F) {
 	f.Add([]byte("12:00:00.5\x07\xea\x07\x01\x01\x00\x00\x00"), uint8(1))
 	f.Fuzz(func(t *testing.T, data []byte, parameters uint8) {
-		estimate := time.Unix(1_800_000_000, 0)
-		if got := findTimes([]entry{{time: estimate, sample: data}})[0]; got.Sub(estimate).Abs() > clockSlack {
-			t.Errorf("guessed %s", got)
-		}
 		p := &prepared{parameters: int(parameters), types: make([]byte, 2*int(parameters))}
+		if name := (&request{command: mysql.COM_STMT_EXECUTE, packet: data, prepared: p}).firstParameter(); strings.Count(name, "'") > 2 {
+			t.Errorf("the parameter %s ends its string", name)
+		}
 		for _, packet := range [][]byte{p.withTypes(data), p.withBulkTypes(data)} {
 			if added := len(packet) - len(data); added != 0 && added != len(p.types) {
 				t.Errorf("%d bytes are added for %d parameters", added, parameters)

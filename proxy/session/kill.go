@@ -40,7 +40,9 @@ func (p *Proxy) findTarget(kill *statement.Kill) (target *Session, isAmbiguous b
 	defer p.mu.Unlock()
 	if kill == nil { // the ID is a parameter or an expression
 		for s, ids := range p.readIDs {
-			isAmbiguous = isAmbiguous || len(ids) > 1 || !ids[s.shared.Load().server.Greeting.ID] || s.shared.Load().server.IsCut()
+			if other := s.shared.Load(); other != nil {
+				isAmbiguous = isAmbiguous || len(ids) > 1 || !ids[other.server.Greeting.ID] || other.server.IsLost()
+			}
 		}
 		return nil, isAmbiguous
 	}
@@ -48,8 +50,9 @@ func (p *Proxy) findTarget(kill *statement.Kill) (target *Session, isAmbiguous b
 		return nil, false
 	}
 	id := uint32(kill.ID)
-	if s := p.sessions[id]; s != nil && s.shared.Load() != nil {
-		return s, false
+	if target = p.sessions[id]; target != nil {
+		target.isTargeted = true
+		return target, false
 	}
 	for s, ids := range p.readIDs {
 		if ids[id] {
@@ -58,11 +61,19 @@ func (p *Proxy) findTarget(kill *statement.Kill) (target *Session, isAmbiguous b
 		}
 	}
 	for _, s := range p.sessions {
-		if other := s.shared.Load(); target == nil && other != nil && other.server.Greeting.ID == id && !other.server.IsCut() {
+		if other := s.shared.Load(); target == nil && other != nil && other.server.Greeting.ID == id && !other.server.IsLost() {
 			target = s
+			target.isTargeted = true
 		}
 	}
 	return target, isAmbiguous
+}
+
+// detach takes its connection from an ending session, and reports whether no KILL can still be meant for that connection.
+func (p *Proxy) detach(s *Session) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return s.shared.Swap(nil) != nil && !s.isTargeted && p.readIDs[s] == nil
 }
 
 // translateKill gives a KILL the ID that its target has now, and keeps the target from running its query again. The
@@ -75,11 +86,15 @@ func (s *Session) translateKill(r *request) error {
 	if target == nil {
 		return nil
 	}
+	unknown := &answerError{mysql.NewError(mysql.ER_NO_SUCH_THREAD, fmt.Sprint("Unknown thread id: ", r.Kill.ID))}
 	other := target.shared.Load()
+	if other == nil {
+		return unknown
+	}
 	sql := fmt.Sprint(r.Kill.Verb, other.server.Greeting.ID)
-	if other.server.IsCut() || other.server.Node != s.server.Node {
+	if other.server.IsLost() || other.server.Node != s.server.Node {
 		if other.user != s.login.User {
-			return &answerError{mysql.NewError(mysql.ER_NO_SUCH_THREAD, fmt.Sprint("Unknown thread id: ", r.Kill.ID))}
+			return unknown
 		}
 		sql = "DO 0"
 	}

@@ -3,7 +3,6 @@ package session
 import (
 	"bytes"
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"math"
 	"slices"
@@ -27,10 +26,13 @@ type prepared struct {
 	parameters int
 	types      []byte   // of the last execution; a client sends them only when they change
 	longData   [][]byte // COM_STMT_SEND_LONG_DATA for the next execution
+	lacksData  bool     // some of it had no room
+	lacksTypes bool     // the execution that may have changed them had no room
 	isClosed   bool
 
 	server   *cluster.Server // that has the statement
 	serverID uint32
+	typedOn  *cluster.Server // that has got the last types
 	cursor   *cluster.Server // that has run the last execution for the client
 }
 
@@ -39,7 +41,8 @@ type statements struct {
 	byID     map[uint32]*prepared
 	last     *prepared // nil if its preparation failed
 	lastID   uint32
-	longData int // bytes in all statements
+	longData int          // bytes in all statements
+	budget   *wire.Budget // has their texts and their long data
 }
 
 // find returns the statement that a command names, or nil.
@@ -52,6 +55,28 @@ func (all *statements) find(packet []byte) *prepared {
 		id = all.last.id
 	}
 	return all.byID[id]
+}
+
+func (p *prepared) size() int { return len(p.packet) + itemOverhead }
+
+// clear forgets all statements.
+func (all *statements) clear() {
+	for _, p := range all.byID {
+		all.remove(p)
+	}
+	all.last = nil
+}
+
+func (all *statements) remove(p *prepared) {
+	all.budget.Release(sizeOf(all.removeLongData(p)) + p.size())
+	delete(all.byID, p.id)
+}
+
+func sizeOf(packets [][]byte) (size int) {
+	for _, packet := range packets {
+		size += len(packet) + itemOverhead
+	}
+	return size
 }
 
 func (all *statements) add(p *prepared) {
@@ -70,13 +95,11 @@ func (all *statements) nextID() uint32 {
 	return id
 }
 
-// removeLongData returns the long data of a statement, which then has none.
+// removeLongData returns the long data of a statement, which then has none. It stays in the budget.
 func (all *statements) removeLongData(p *prepared) [][]byte {
 	data := p.longData
-	for _, packet := range data {
-		all.longData -= len(packet) + itemOverhead
-	}
-	p.longData = nil
+	all.longData -= sizeOf(data)
+	p.longData, p.lacksData = nil, false
 	return data
 }
 
@@ -127,9 +150,15 @@ func (s *Session) holdLongData(packet []byte) error {
 	if p == nil {
 		return nil
 	}
-	if s.statements.longData += len(packet) + itemOverhead; s.statements.longData > largeParameters*s.facts.maxPacket {
+	size := len(packet) + itemOverhead
+	if s.statements.longData+size > largeParameters*s.facts.maxPacket {
 		return &endError{reason: tooLarge}
 	}
+	if p.lacksData || !s.statements.budget.Reserve(size) { // the command has no answer, so the execution fails
+		p.lacksData = true
+		return nil
+	}
+	s.statements.longData += size
 	p.longData = append(p.longData, bytes.Clone(packet))
 	return nil
 }
@@ -139,8 +168,7 @@ func (s *Session) closeStatement(p *prepared) {
 	if p == nil {
 		return
 	}
-	s.statements.removeLongData(p)
-	delete(s.statements.byID, p.id)
+	s.statements.remove(p)
 	p.isClosed = true
 	s.closeOnServer(p)
 }
@@ -194,7 +222,7 @@ func (s *Session) prepareAgain(p *prepared, present *settings) error {
 	if err != nil || a.err == nil {
 		return err
 	}
-	if isLoss(a.err) {
+	if cluster.IsLeaving(a.err.Code) {
 		return a.err
 	}
 	return &answerError{a.err}
@@ -202,14 +230,20 @@ func (s *Session) prepareAgain(p *prepared, present *settings) error {
 
 // send writes a request to the server.
 func (s *Session) send(r *request) error {
-	if r.prepared != nil {
-		for _, packet := range r.longData {
-			binary.LittleEndian.PutUint32(packet[1:], r.prepared.serverID)
-			s.server.AddCommand(packet)
+	packet := r.packet
+	if p := r.prepared; p != nil {
+		for _, data := range r.longData {
+			binary.LittleEndian.PutUint32(data[1:], p.serverID)
+			s.server.AddCommand(data)
 		}
-		binary.LittleEndian.PutUint32(r.packet[1:], r.prepared.serverID)
+		if r.asSent != nil && p.typedOn == s.server { // new types would make the server choose the character sets again
+			packet = r.asSent
+		} else if r.asSent != nil {
+			p.typedOn = s.server
+		}
+		binary.LittleEndian.PutUint32(packet[1:], p.serverID)
 	}
-	s.server.AddCommand(r.packet)
+	s.server.AddCommand(packet)
 	return s.server.Flush()
 }
 
@@ -223,23 +257,60 @@ func (s *Session) parsePreparedCommand(r *request) error {
 	case mysql.COM_STMT_FETCH:
 		return nil
 	case mysql.COM_STMT_RESET:
-		s.statements.removeLongData(p)
+		r.reserved = sizeOf(s.statements.removeLongData(p))
 		return nil
 	case mysql.COM_STMT_EXECUTE:
-		r.packet = p.withTypes(r.packet)
+		r.asSent, r.packet = r.packet, p.withTypes(r.packet)
 	default:
-		r.packet = p.withBulkTypes(r.packet)
+		r.asSent, r.packet = r.packet, p.withBulkTypes(r.packet)
 	}
+	if len(r.packet) == len(r.asSent) {
+		p.typedOn = nil
+	}
+	p.lacksTypes = p.lacksTypes && p.parameters > 0 && len(p.types) == 0
+	lacksData := p.lacksData
 	r.Statement, r.isStatement, r.longData = p.Statement, true, s.statements.removeLongData(p)
+	if r.reserved = sizeOf(r.longData); lacksData {
+		return s.proxy.refuseForMemory()
+	}
+	if p.lacksTypes { // the server would read the values by older types
+		return &answerError{mysql.NewError(mysql.ER_NEED_REPREPARE, "holdfast-proxy has refused the last execution; prepare the statement again")}
+	}
 	return nil
+}
+
+// parsePrepare completes a request that creates a prepared statement.
+func (s *Session) parsePrepare(r *request) error {
+	s.statements.last = nil
+	p := &prepared{packet: r.packet, settings: &settings{database: s.state.database, variables: s.state.variables}}
+	if !s.statements.budget.Reserve(p.size()) {
+		return s.proxy.refuseForMemory()
+	}
+	mode := s.state.mode()
+	mode.Constants = nil // they can change before the execution
+	p.Statement, p.packet, p.id = classify(r.packet[1:], mode), bytes.Clone(r.packet), s.statements.nextID()
+	r.preparing, r.reserved = p, p.size()
+	return nil
+}
+
+// firstParameter returns the first parameter of an execution as SQL if it is a short and plain string, and otherwise "".
+func (r *request) firstParameter() string {
+	const nullsAt, longest = afterID + 5, 250
+	if r.command != mysql.COM_STMT_EXECUTE || len(r.longData) > 0 {
+		return ""
+	}
+	typesAt := nullsAt + (r.prepared.parameters+7)/8 + 1
+	at := typesAt + 2*r.prepared.parameters
+	if len(r.packet) <= at || r.packet[nullsAt]&1 != 0 || r.packet[typesAt-1] == 0 || r.packet[at] > longest {
+		return ""
+	}
+	value := r.packet[at+1 : min(len(r.packet), at+1+int(r.packet[at]))]
+	isString := slices.Contains([]byte{mysql.MYSQL_TYPE_VARCHAR, mysql.MYSQL_TYPE_VAR_STRING, mysql.MYSQL_TYPE_STRING}, r.packet[typesAt])
+	if !isString || slices.ContainsFunc(value, func(c byte) bool { return c < ' ' || c > '~' || c == '\\' || c == '\'' }) {
+		return ""
+	}
+	return "'" + string(value) + "'"
 }
 
 // answerError is an error that the client gets as the answer to its command. The session goes on.
 type answerError struct{ *mysql.MyError }
-
-func serverCode(err error) uint16 {
-	if e, ok := errors.AsType[*mysql.MyError](err); ok {
-		return e.Code
-	}
-	return 0
-}

@@ -1,8 +1,8 @@
 // Package session serves the clients of the proxy. ../DESIGN.md has the rules, and the argument for exactly once.
 //
 // A command goes through session.go (dispatch), attempt.go (one run on one connection) and answer.go (its packets).
-// mark.go protects commits. After a loss, recover.go connects and fences, and transaction.go replays. decide.go and
-// state.go do no I/O.
+// protect.go protects commits. After a loss, recover.go connects and fences, and replay.go replays. decide.go, state.go and
+// holdings.go do no I/O.
 package session
 
 import (
@@ -10,6 +10,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"log/slog"
 	"math/rand/v2"
 	"net"
 	"runtime/debug"
@@ -22,6 +23,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"holdfast/proxy/cluster"
+	"holdfast/proxy/credentials"
 	"holdfast/proxy/wire"
 )
 
@@ -33,7 +35,12 @@ type Proxy struct {
 	*cluster.Cluster
 	tls          *tls.Config
 	marks        markPool
-	keptBytes    atomic.Int64
+	kept         *wire.Budget  // for replays
+	packets      *wire.Budget  // for large commands, prepared statements and their long data
+	largeLogins  chan struct{} // an element for each
+	isStopping   atomic.Bool
+	loggedPins   sync.Map // of kinds; see logPin
+	pinKinds     atomic.Int32
 	unmarkedNote atomic.Int64 // when noteUnmarked has last logged
 
 	mu       sync.Mutex
@@ -42,8 +49,8 @@ type Proxy struct {
 	lastID   uint32
 }
 
-// NewProxy returns a proxy without sessions.
-func NewProxy(nodes *cluster.Cluster) (*Proxy, error) {
+// NewProxy returns a proxy without sessions. Their statements get three quarters of memory bytes, since each session needs some too.
+func NewProxy(nodes *cluster.Cluster, memory int64) (*Proxy, error) {
 	certificate, err := newCertificate()
 	if err != nil {
 		return nil, fmt.Errorf("create the certificate for clients: %w", err)
@@ -56,44 +63,66 @@ func NewProxy(nodes *cluster.Cluster) (*Proxy, error) {
 	}
 	nodes.Metrics.Commits.Add("committed", 0)
 	nodes.Metrics.Commits.Add("repeated", 0)
-	return &Proxy{
-		Cluster:  nodes,
-		tls:      &tls.Config{Certificates: []tls.Certificate{certificate}, SessionTicketsDisabled: true, DynamicRecordSizingDisabled: true},
-		marks:    markPool{byUser: map[string][]mark{}},
-		sessions: map[uint32]*Session{},
-		readIDs:  map[*Session]map[uint32]bool{},
-		lastID:   firstID + rand.Uint32N(lastID-firstID), //nolint:gosec // only unlike the IDs before a restart
-	}, nil
+	p := &Proxy{
+		kept:        wire.NewBudget(memory / 4),
+		packets:     wire.NewBudget(memory / 2),
+		largeLogins: make(chan struct{}, maxLargeLogins),
+		Cluster:     nodes,
+		tls:         &tls.Config{Certificates: []tls.Certificate{certificate}, SessionTicketsDisabled: true, DynamicRecordSizingDisabled: true},
+		marks:       markPool{byUser: map[string][]mark{}},
+		sessions:    map[uint32]*Session{},
+		readIDs:     map[*Session]map[uint32]bool{},
+		lastID:      firstID + rand.Uint32N(lastID-firstID), //nolint:gosec // only unlike the IDs before a restart
+	}
+	nodes.Metrics.Pinned = p.countPins
+	return p, nil
 }
 
-// Check logs in with each account, and makes sure that the cluster has the procedures. It returns nil if ctx ends.
+// Check logs in with each account, and makes sure that the cluster has the procedures. One account that can log in is enough.
+// It returns nil if ctx ends.
 func (p *Proxy) Check(ctx context.Context) error {
-	const utf8mb4 = 45
 	waiting := time.AfterFunc(2*time.Second, func() { p.Log.Warn("waiting for the cluster", "address", p.Address, "limit", p.GiveUpAfter) })
 	defer waiting.Stop()
-	for _, account := range p.Credentials.Accounts() {
-		s := &Session{proxy: p, ctx: ctx}
-		err := s.connect(wire.Login{User: account.User, Collation: utf8mb4}, time.Now().Add(p.GiveUpAfter), s.openMark, isFinalForLogin)
+	accounts := p.Credentials.Accounts()
+	var refusals []error
+	for _, account := range accounts {
+		err := p.checkAccount(ctx, account)
 		switch e, _ := errors.AsType[*endError](err); {
 		case err == nil:
-			_ = s.server.SetDeadline(time.Now().Add(loginTimeout))
-			_, _ = s.server.ReadMembership(false) // or else the watcher does
-			s.server.Quit()
-			p.marks.put(account.User, s.mark)
 		case ctx.Err() != nil:
 			return nil
 		case e != nil:
 			return fmt.Errorf("no node answers at %s: %w; check --cluster, and holdfast-cluster status on a node", p.Address, e.cause)
-		case serverCode(err) == mysql.ER_OPTION_PREVENTS_STATEMENT: // the procedures exist, and the server is read-only
+		case cluster.Code(err) == mysql.ER_OPTION_PREVENTS_STATEMENT: // the procedures exist, and the server is read-only
 		case isRefusal(err):
 			return fmt.Errorf("the cluster lacks the procedures of the proxy: %w; run holdfast-cluster setup on a node", err)
-		case serverCode(err) != 0:
-			return fmt.Errorf("log in as %s: %w; check the file of --account, and that the account may connect from this machine", account.User, err)
+		case cluster.Code(err) != 0:
+			refusals = append(refusals, fmt.Errorf(
+				"log in as %s: %w; check the file of --account, and that the account may connect from this machine", account.User, err))
 		default:
-			return err
+			refusals = append(refusals, fmt.Errorf("log in as %s: %w", account.User, err))
 		}
 	}
+	if len(refusals) == len(accounts) {
+		return refusals[0]
+	}
+	for _, err := range refusals {
+		p.Log.Warn("an account cannot log in; the others are served", "error", err)
+	}
 	return nil
+}
+
+func (p *Proxy) checkAccount(ctx context.Context, account credentials.Account) error {
+	const utf8mb4 = 45
+	s := &Session{proxy: p, ctx: ctx, password: account.Password}
+	openMark := func(state, facts) error { return s.openMark(s.server) }
+	login := wire.Login{User: account.User, Collation: utf8mb4}
+	err := s.connect(login, s.provenPassword, time.Now().Add(p.GiveUpAfter), openMark, isFinalForLogin)
+	if err == nil {
+		s.server.Quit()
+		p.marks.put(account.User, s.mark)
+	}
+	return err
 }
 
 // Serve accepts clients until ctx ends. Then it closes the listener, and ends each session after its command.
@@ -116,6 +145,7 @@ func (p *Proxy) Serve(ctx context.Context, listener net.Listener) {
 		s := p.add(background, socket)
 		sessions.Go(s.run)
 	}
+	p.isStopping.Store(true)
 	for _, s := range p.list() {
 		_ = s.socket.SetReadDeadline(time.Now())
 	}
@@ -131,7 +161,7 @@ func (p *Proxy) Serve(ctx context.Context, listener net.Listener) {
 }
 
 func (p *Proxy) add(ctx context.Context, socket net.Conn) *Session {
-	s := &Session{proxy: p, socket: socket, client: wire.NewConn(wire.Fast(socket))}
+	s := &Session{proxy: p, socket: socket, client: wire.NewConn(wire.Fast(socket)), statements: statements{budget: p.packets}}
 	s.ctx, s.cancel = context.WithCancel(ctx)
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -163,6 +193,7 @@ func (p *Proxy) list() []*Session {
 }
 
 // watchClients ends the sessions whose client has left during a long command, so that the server notices it too.
+// It also logs the pins that only a new list of the routines shows.
 func (p *Proxy) watchClients(ctx context.Context) {
 	for ticks := time.Tick(time.Second); ; {
 		select {
@@ -172,6 +203,9 @@ func (p *Proxy) watchClients(ctx context.Context) {
 			for _, s := range p.list() {
 				if since := s.busySince.Load(); since != 0 && now.Sub(time.Unix(0, since)) > time.Second && s.isClientGone() {
 					s.abort()
+				}
+				if pins := s.pins.Load(); pins != nil && pins.reason == "" {
+					p.logPinOfCalls(s.id, pins)
 				}
 			}
 		}
@@ -186,11 +220,18 @@ func (p *Proxy) noteUnmarked(cause error) {
 	}
 }
 
+// refuseForMemory counts a command for which there is no memory, and returns its error.
+func (p *Proxy) refuseForMemory() error {
+	p.Metrics.RefusedForMemory.Add(1)
+	return &answerError{mysql.NewError(mysql.ER_OUT_OF_RESOURCES,
+		"holdfast-proxy has no memory left for this statement, and has not run it; send it later or in parts, or raise --max-memory")}
+}
+
 // run is the goroutine of a session.
 func (s *Session) run() {
 	defer s.proxy.remove(s)
 	defer s.abort()
-	defer s.forgetTransaction()
+	defer s.freeMemory()
 	defer func() { // a fault in one session must not end the others
 		if fault := recover(); fault != nil {
 			s.proxy.Log.Error("a session has failed; please report this", "fault", fault, "stack", string(debug.Stack()))
@@ -200,26 +241,37 @@ func (s *Session) run() {
 	if err == nil {
 		s.proxy.Metrics.Sessions.Add(1)
 		defer s.proxy.Metrics.Sessions.Add(-1)
+		s.publishPins(&request{})
 		if err = s.serve(); err == nil {
 			s.release()
 		}
 	}
 	if e, ok := errors.AsType[*endError](err); ok {
 		s.proxy.Metrics.Ended.Add(string(e.reason), 1)
-		s.proxy.Log.Warn("ended a session", "session", s.id, "user", s.login.User, "reason", e.reason, "detail", e.Error())
+		level := slog.LevelWarn
+		if e.reason == endedByServer { // pools meet wait_timeout every day
+			level = slog.LevelInfo
+		}
+		s.proxy.Log.Log(s.ctx, level, "ended a session", "session", s.id, "user", s.login.User, "reason", e.reason, "detail", e.Error())
 		if e.reason == clusterAway {
-			const connectionKilled = 1927 // clients know it as the end of the connection
-			_ = s.sendError(&mysql.MyError{Code: connectionKilled, State: "70100", Message: fmt.Sprintf(
+			_ = s.sendError(&mysql.MyError{Code: cluster.ConnectionKilled, State: "70100", Message: fmt.Sprintf(
 				"holdfast-proxy: no node of the cluster has answered for %s; a commit that was running may have happened", s.proxy.GiveUpAfter)})
 		}
 	}
+}
+
+func (s *Session) freeMemory() {
+	s.endLargeLogin()
+	s.forgetTransaction()
+	s.statements.clear()
+	s.client.Release()
 }
 
 // abort closes both connections. Any goroutine may call it.
 func (s *Session) abort() {
 	s.cancel()
 	s.socket.Close()
-	if p := s.shared.Load(); p != nil {
+	if p := s.shared.Swap(nil); p != nil { // only once, since the connection may pass to another session
 		p.server.Cut()
 	}
 }

@@ -1,10 +1,10 @@
 package session
 
 import (
-	"bytes"
 	"context"
 	"encoding/binary"
 	"errors"
+	"fmt"
 	"net"
 	"sync/atomic"
 	"time"
@@ -16,7 +16,7 @@ import (
 	"holdfast/proxy/wire"
 )
 
-// Session serves one client with one goroutine. Other goroutines only use id, socket, cancel and the atomic fields.
+// Session serves one client with one goroutine. Other goroutines only use id, socket, cancel, idle and the atomic fields.
 type Session struct {
 	proxy  *Proxy
 	id     uint32 // for the client
@@ -24,27 +24,33 @@ type Session struct {
 	ctx    context.Context //nolint:containedctx // the life of the session
 	cancel context.CancelFunc
 
-	client   *wire.Conn
-	out      output
-	salt     []byte
-	login    wire.Login
-	password string
+	client        *wire.Conn
+	out           output
+	salt          []byte
+	login         wire.Login
+	password      string
+	hasLargeLogin bool
 
 	server          *cluster.Server
 	facts           facts
-	isRestored      bool // the server has the state and the transaction
-	isRowCountStale bool // the last statement on the server was not the client's
-	lastAnswer      time.Time
+	isRestored      bool      // the server has the state and the transaction
+	isRowCountStale bool      // the last statement on the server was not the client's
+	changedRows     uint64    // by the server's counters, when the proxy last read them
+	isWriter        bool      // it has needed a mark
+	idleSince       time.Time // the end of the last command
 
 	state       state
 	transaction transaction
 	statements  statements
 	mark        mark
 
+	idle        idleWait
+	pins        atomic.Pointer[pins]
 	shared      atomic.Pointer[peer]
 	busySince   atomic.Int64 // Unix nanoseconds; 0 between commands
 	isCancelled atomic.Bool  // by KILL QUERY, during this command
 	isKilled    atomic.Bool
+	isTargeted  bool // by a KILL, with the lock of the proxy
 }
 
 // request is a command of the client, with what has happened to it so far.
@@ -52,21 +58,27 @@ type request struct {
 	statement.Statement
 	command     byte
 	packet      []byte
+	asSent      []byte // an execution before the types were added
 	isStatement bool
+	isAlone     bool      // for the client, it is a transaction of its own
 	prepared    *prepared // that it uses
 	preparing   *prepared // that it creates
 	longData    [][]byte
+	reserved    int // bytes of the budget that end with the request
+	newUser     *newUser
 	victim      *Session // which ends if this KILL succeeds
 
-	began, sentAt time.Time
-	membership    string // of the cluster, some time before it was sent
-	losses        int
-	wasSent       bool     // on any connection
-	isUnmarked    bool     // it can commit, and has no mark
-	wrapping      wrapping // on this connection
-	isCommitting  bool     // a statement was sent that commits the mark of the transaction
-	isCommitted   bool     // the fence has found its wrapping committed
-	mustSucceed   bool     // the fence has found that it committed, so an error would deny that
+	began                    time.Time
+	membership               string // of the cluster, some time before it was sent
+	losses, crashes, retries int
+	isRunning                bool           // on this connection
+	refusal                  *mysql.MyError // its answer on this connection
+	wasSent                  bool           // on any connection
+	isUnmarked               bool           // it can commit, and has no mark
+	wrapping                 wrapping       // on this connection
+	isCommitting             bool           // a statement was sent that commits the mark of the transaction
+	isCommitted              bool           // the fence has found its wrapping committed
+	mustSucceed              bool           // the fence has found that it committed, so an error would deny that
 
 	answer answer // of a wrapped statement, while it commits
 	next   state  // likewise
@@ -80,19 +92,32 @@ func (s *Session) serve() error {
 		s.server.Release()
 		r = request{}
 		s.busySince.Store(0)
-		packet, err := s.client.ReadPacket(s.facts.maxPacket)
+		err := s.awaitCommand()
+		if _, ok := errors.AsType[*endError](err); ok {
+			return err
+		}
+		if err == nil {
+			r.packet, err = s.client.ReadPacket(s.facts.maxPacket)
+		}
 		if errors.Is(err, wire.ErrTooLarge) {
 			_ = s.client.Send(wire.ErrorPacket(mysql.NewError(mysql.ER_NET_PACKET_TOO_LARGE, "Got a packet bigger than 'max_allowed_packet' bytes")))
 			return &endError{reason: tooLarge}
 		}
-		if err != nil || len(packet) > 0 && packet[0] == mysql.COM_QUIT {
+		hasNoRoom := errors.Is(err, wire.ErrNoMemory)
+		if err != nil && !hasNoRoom || len(r.packet) > 0 && r.packet[0] == mysql.COM_QUIT {
 			return nil //nolint:nilerr // a client may leave without a word
 		}
-		r.packet, r.began = packet, time.Now()
+		r.began = time.Now()
 		s.busySince.Store(r.began.UnixNano())
 		s.isCancelled.Store(false)
 		s.out.begin()
-		err = s.dispatch(&r)
+		if hasNoRoom {
+			err = s.refuse(r.packet)
+		} else {
+			err = s.dispatch(&r)
+		}
+		s.statements.budget.Release(r.reserved)
+		s.publishPins(&r)
 		if e, ok := errors.AsType[*answerError](err); ok {
 			err = s.sendError(e.MyError)
 		}
@@ -100,6 +125,25 @@ func (s *Session) serve() error {
 			return err
 		}
 	}
+}
+
+// refuse answers a command for which the proxy has no memory. head is its beginning.
+func (s *Session) refuse(head []byte) error {
+	switch p := s.statements.find(head); head[0] {
+	case mysql.COM_STMT_SEND_LONG_DATA: // it has no answer, so the execution fails
+		if p != nil {
+			p.lacksData = true
+		}
+		return nil
+	case mysql.COM_STMT_PREPARE:
+		s.statements.last = nil
+	case mysql.COM_STMT_EXECUTE, wire.ComBulkExecute:
+		if p != nil { // the client takes its types and its long data for sent
+			s.statements.budget.Release(sizeOf(s.statements.removeLongData(p)))
+			p.types, p.lacksTypes = nil, true
+		}
+	}
+	return s.proxy.refuseForMemory()
 }
 
 // dispatch answers a command. One that is not listed here has no answer that the proxy could follow.
@@ -116,10 +160,8 @@ func (s *Session) dispatch(r *request) error {
 			return err
 		}
 	case mysql.COM_STMT_PREPARE:
-		s.statements.last = nil
-		r.preparing = &prepared{
-			Statement: classify(r.packet[1:], s.state.mode()), packet: bytes.Clone(r.packet),
-			settings: s.state.settings, id: s.statements.nextID(),
+		if err := s.parsePrepare(r); err != nil {
+			return err
 		}
 	case mysql.COM_STMT_SEND_LONG_DATA:
 		return s.holdLongData(r.packet)
@@ -132,7 +174,9 @@ func (s *Session) dispatch(r *request) error {
 	case mysql.COM_RESET_CONNECTION:
 		r.Kind = statement.Rollback
 	case mysql.COM_CHANGE_USER:
-		return s.changeUser(r)
+		if err := s.parseChangeUser(r); err != nil {
+			return err
+		}
 	case mysql.COM_PROCESS_KILL:
 		if len(r.packet) < afterID {
 			return &answerError{mysql.NewError(mysql.ER_MALFORMED_PACKET, "Malformed communication packet")}
@@ -148,6 +192,7 @@ func (s *Session) dispatch(r *request) error {
 
 // execute runs a request until it has an answer. Any error that it does not know means that the connection is lost.
 func (s *Session) execute(r *request) error {
+	r.isAlone = s.state.isAlone() && !s.transaction.isAborted
 	for {
 		err := s.attempt(r)
 		if err == nil {
@@ -157,8 +202,13 @@ func (s *Session) execute(r *request) error {
 			if r.mustSucceed {
 				return &endError{reason: refusedByServer, cause: e.MyError}
 			}
-			if err = s.noteRefusal(r, e.MyError); err == nil {
+			if err = s.noteRefusal(r, e.MyError); err == nil && !s.mayRetry(r, e.Code) {
 				return e
+			}
+			if err == nil {
+				if err = s.prepareRetry(r); err == nil {
+					continue
+				}
 			}
 		}
 		if _, ok := errors.AsType[*endError](err); ok || errors.Is(err, errClientGone) {
@@ -174,6 +224,17 @@ func (s *Session) execute(r *request) error {
 	}
 }
 
+func (s *Session) mayRetry(r *request, code uint16) bool {
+	return s.out.sentChunks == 0 && mayRetry(&s.state, r, code)
+}
+
+// prepareRetry undoes what a write that was rolled back has left in the session.
+func (s *Session) prepareRetry(r *request) error {
+	r.retries++
+	_, err := s.server.Exec(fmt.Sprint("SET last_insert_id=", s.state.lastInsertID))
+	return err
+}
+
 // sendAnswer ends the answer.
 func (s *Session) sendAnswer(a *answer) error {
 	switch {
@@ -181,6 +242,10 @@ func (s *Session) sendAnswer(a *answer) error {
 		s.client.AddChunk(wire.ErrorPacket(a.err))
 	case !a.isEnded:
 		s.out.addOK(a.OK, s.state.tracking)
+		if tail := a.tail; tail != nil {
+			tail.Status = tail.Status&^transactionFlags | a.Status&transactionFlags
+			s.out.addOK(*tail, s.state.tracking)
+		}
 	}
 	if s.client.Flush() != nil {
 		return errClientGone
@@ -206,25 +271,10 @@ func (s *Session) runOwn(commands ...[]byte) (cluster.Result, error) {
 	}
 	s.isRowCountStale = true
 	result, err := s.server.Run(commands...)
-	if e, ok := errors.AsType[*mysql.MyError](err); ok && isConflict(e.Code) {
+	if e, ok := errors.AsType[*mysql.MyError](err); ok && cluster.IsConflict(e.Code) {
 		return result, &answerError{e}
 	}
 	return result, err
 }
 
 func (s *Session) execOwn(sql string) (cluster.Result, error) { return s.runOwn(wire.Query(sql)) }
-
-// isConflict reports whether an error has rolled the transaction back.
-func isConflict(code uint16) bool {
-	return code == mysql.ER_LOCK_DEADLOCK || code == mysql.ER_CHECKREAD
-}
-
-// isLoss reports whether an error comes from a node that no longer serves the session, or leaves a commit in doubt.
-func isLoss(e *mysql.MyError) bool {
-	const connectionKilled = 1927
-	switch e.Code {
-	case connectionKilled, mysql.ER_SERVER_SHUTDOWN, mysql.ER_UNKNOWN_COM_ERROR, mysql.ER_ERROR_DURING_COMMIT:
-		return true
-	}
-	return false
-}

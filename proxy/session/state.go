@@ -7,6 +7,7 @@ import (
 
 	"github.com/go-mysql-org/go-mysql/mysql"
 
+	"holdfast/proxy/cluster"
 	"holdfast/proxy/statement"
 	"holdfast/proxy/wire"
 )
@@ -17,9 +18,6 @@ const (
 	sessionFlags = transactionFlags | mysql.SERVER_STATUS_AUTOCOMMIT | mysql.SERVER_STATUS_NO_BACKSLASH_ESCAPED | ansiQuotesFlag
 	// ansiQuotesFlag is MariaDB's own.
 	ansiQuotesFlag = 1 << 15
-
-	// maxConstants limits the bytes of the user variables that are restored.
-	maxConstants = 64 << 10
 )
 
 // state is a session between two commands, as its client sees it. It is a value: a command that loses its connection
@@ -36,8 +34,7 @@ type state struct {
 
 	hasWritten, hasUnsafeWrite bool // in the open transaction; unsafe is a table without transactions
 	hasOnlySavepoints          bool // with autocommit=0, they begin a transaction that the status does not show
-	hasLockedTables            bool
-	pin                        reason // why no other connection can have this state
+	holdings
 }
 
 func (st *state) inTransaction() bool {
@@ -46,36 +43,15 @@ func (st *state) inTransaction() bool {
 
 func (st *state) isAutocommit() bool { return st.status&mysql.SERVER_STATUS_AUTOCOMMIT != 0 }
 
+// isAlone reports whether the next statement is a transaction of its own.
+func (st *state) isAlone() bool { return st.isAutocommit() && !st.inTransaction() }
+
 func (st *state) mode() statement.Mode {
 	return statement.Mode{
 		NoBackslashEscapes: st.status&mysql.SERVER_STATUS_NO_BACKSLASH_ESCAPED != 0,
 		ANSIQuotes:         st.status&ansiQuotesFlag != 0,
-	}
-}
-
-// obstacle returns why the state cannot be restored, or "".
-func (st *state) obstacle() reason {
-	if st.pin == "" && st.hasLockedTables {
-		return lockedTables
-	}
-	return st.pin
-}
-
-func (st *state) pinFor(why reason) {
-	if st.pin == "" {
-		st.pin = why
-	}
-}
-
-// noteText records the state that the text of a statement announces. It also counts if the statement fails.
-func (st *state) noteText(s *statement.Statement) {
-	switch {
-	case s.Has(statement.SetsUserVariable):
-		st.pinFor(userVariable)
-	case s.Has(statement.TakesNamedLock):
-		st.pinFor(namedLock)
-	case s.Has(statement.Unknown):
-		st.pinFor(unknownStatement)
+		Oracle:             strings.Contains(st.variables["sql_mode"], "ORACLE"),
+		Constants:          st.constants,
 	}
 }
 
@@ -92,7 +68,7 @@ func (st *state) noteSavepoints(r *request, a *answer) {
 	case st.isAutocommit(), st.status&mysql.SERVER_STATUS_IN_TRANS != 0:
 		st.hasOnlySavepoints = false
 	case a.err != nil:
-		st.hasOnlySavepoints = st.hasOnlySavepoints && !isConflict(a.err.Code)
+		st.hasOnlySavepoints = st.hasOnlySavepoints && !cluster.IsConflict(a.err.Code)
 	case r.Kind == statement.Savepoint, r.Kind == statement.Commit, r.Kind == statement.Rollback:
 		st.hasOnlySavepoints = r.Kind == statement.Savepoint
 	}
@@ -106,12 +82,16 @@ func (st *state) noteTransaction(flags, characteristics string) {
 	if st.nextTransaction = characteristics; st.inTransaction() || strings.Contains(characteristics, "START") {
 		st.nextTransaction = ""
 	}
+	if !st.inTransaction() {
+		st.release(statement.Holding{Class: statement.Snapshot})
+	}
 }
 
 // endTransaction records an end that no statement of the client has reported.
 func (st *state) endTransaction() {
 	st.status &^= transactionFlags
 	st.nextTransaction, st.hasWritten, st.hasUnsafeWrite, st.hasOnlySavepoints = "", false, false, false
+	st.release(statement.Holding{Class: statement.Snapshot})
 }
 
 // noteChanges records what the server reports. isExplained is whether the statement is known to change the state.
@@ -136,8 +116,10 @@ func (st *state) noteChanges(changes []wire.Change, isExplained bool) {
 
 func (st *state) noteVariable(name, value string) {
 	switch {
-	case name == "autocommit", name == "character_set_connection": // the status has the first, and the collation implies the second
-	case !slices.Contains(restorable, canonicalName(name)): // a SET of it shows in the text, or as a change of state
+	case name == "autocommit", isImplied(name): // the status has the first, and a collation the others
+	case (name == "sql_log_bin" || name == "wsrep_on") && value == "ON":
+		st.release(statement.Holding{Class: statement.SystemVariable, Name: name})
+	case !isRestorable(canonicalName(name)): // a SET of it shows in the text, or as a change of state
 	case name == "character_set_client" && !isLexable(value):
 		st.pinFor(unknownVariable)
 	default:
@@ -149,8 +131,10 @@ func (st *state) setVariable(name, value string) {
 	if old, isKnown := st.variables[name]; isKnown && old == value {
 		return
 	}
-	if len(st.constants) > 0 && slices.Contains(parsing(), name) { // their text would now be another value
-		st.pinFor(userVariable)
+	for variable, text := range st.constants {
+		if strings.ContainsAny(text, `'"`) && slices.Contains(parsing(), name) { // the text would now be another value
+			st.hold(statement.Holding{Class: statement.UserVariable, Name: variable})
+		}
 	}
 	st.settings = st.clone()
 	st.variables[name] = value
@@ -160,18 +144,13 @@ func (st *state) noteConstants(constants map[string]string) {
 	if len(constants) == 0 || st.pin != "" {
 		return
 	}
-	all := maps.Clone(constants)
-	size := 0
-	for name, value := range st.constants {
-		if _, isNew := all[name]; !isNew {
-			all[name] = value
+	all := map[string]string{}
+	maps.Copy(all, st.constants)
+	maps.Copy(all, constants)
+	if (&settings{constants: all}).size() > statement.MaxConstants {
+		for name := range constants {
+			st.hold(statement.Holding{Class: statement.UserVariable, Name: name})
 		}
-	}
-	for name, value := range all {
-		size += len(name) + len(value)
-	}
-	if size > maxConstants {
-		st.pinFor(userVariable)
 		return
 	}
 	st.settings = st.clone()
@@ -186,6 +165,9 @@ func (st *state) noteDiagnostics(r *request, a *answer) {
 	if st.rowCount = int64(a.Affected); a.err != nil || a.Header == mysql.EOF_HEADER {
 		st.rowCount = -1
 	}
+	if a.tail != nil && a.err == nil {
+		st.rowCount = 0
+	}
 	hasNew := a.err != nil || a.Warnings > 0
 	if !r.Has(statement.ReadsWarnings) && (hasNew || r.Kind == statement.Write || r.Has(statement.Selects)) {
 		st.hasWarnings = hasNew
@@ -194,71 +176,4 @@ func (st *state) noteDiagnostics(r *request, a *answer) {
 	if r.Has(statement.Selects) && a.err == nil {
 		st.lost &^= statement.ReadsFoundRows
 	}
-}
-
-// tracking is what the client has asked the server to report. The server reports all to the proxy.
-type tracking struct {
-	variables                        string
-	schema, stateChange, transaction bool
-	characteristics                  bool
-}
-
-const (
-	// freshTracking makes the server report the next variable by its own name. MariaDB 11.8 reports variables that share
-	// a place in memory as the first of them that has changed since this assignment: last_insert_id as last_gtid.
-	freshTracking = "session_track_system_variables='*'"
-	trackAll      = freshTracking + ",session_track_schema=1,session_track_state_change=1,session_track_transaction_info=2"
-	trackingQuery = "CAST(@@session_track_system_variables AS BINARY),@@session_track_schema,@@session_track_state_change," +
-		"CAST(@@session_track_transaction_info AS BINARY)"
-	trackingColumns = 4
-
-	// collectReports follows a known change of state that no packet has reported: that of a failed CALL, or the end of
-	// SET STATEMENT. The server would report it with a later statement of the client, which would pin the session.
-	collectReports = "SET " + freshTracking
-)
-
-func isTracking(name string) bool { return strings.HasPrefix(name, "session_track_") }
-
-// with returns the tracking after a statement that has set these variables, or all for nil. row is from trackingQuery.
-func (t tracking) with(names, row []string) tracking {
-	isSet := func(name string) bool { return names == nil || slices.Contains(names, "session_track_"+name) }
-	if isSet("system_variables") {
-		t.variables = row[0]
-	}
-	if isSet("schema") {
-		t.schema = row[1] == "1"
-	}
-	if isSet("state_change") {
-		t.stateChange = row[2] == "1"
-	}
-	if isSet("transaction_info") {
-		t.transaction, t.characteristics = row[3] != "OFF", row[3] == "CHARACTERISTICS"
-	}
-	return t
-}
-
-// filter returns the changes that the client has asked for.
-func (t tracking) filter(changes []wire.Change) []wire.Change {
-	var kept []wire.Change
-	for _, change := range changes {
-		var isAsked bool
-		switch change.Type {
-		case mysql.SESSION_TRACK_SYSTEM_VARIABLES:
-			for name := range strings.SplitSeq(t.variables, ",") {
-				isAsked = isAsked || name == "*" || name == change.Name || strings.HasPrefix(name, "t") && canonicalName(name) == canonicalName(change.Name)
-			}
-		case mysql.SESSION_TRACK_SCHEMA:
-			isAsked = t.schema
-		case mysql.SESSION_TRACK_STATE_CHANGE:
-			isAsked = t.stateChange
-		case mysql.SESSION_TRACK_TRANSACTION_STATE:
-			isAsked = t.transaction
-		case mysql.SESSION_TRACK_TRANSACTION_CHARACTERISTICS:
-			isAsked = t.characteristics
-		}
-		if isAsked {
-			kept = append(kept, change)
-		}
-	}
-	return kept
 }

@@ -20,8 +20,12 @@ type token struct {
 	start, end int
 }
 
-// Mode is the part of sql_mode that changes where a token ends.
-type Mode struct{ NoBackslashEscapes, ANSIQuotes bool }
+// Mode is the part of a session that changes what a text means.
+type Mode struct {
+	NoBackslashEscapes, ANSIQuotes, Oracle bool
+	Constants                              map[string]string // the user variables whose values are known, as SQL
+	isInSource                             bool              // the text of a PREPARE
+}
 
 // lexer splits SQL into tokens. The character set must have no ASCII bytes within other characters.
 type lexer struct {
@@ -135,7 +139,8 @@ func (l *lexer) skipPast(mark string) {
 func (l *lexer) beginComment() {
 	const firstSkipped, oldestServer = 50700, 101100
 	l.isUnsure = l.isUnsure || l.inComment
-	if l.at(0) == 'M' && l.at(1) == '!' {
+	isForMariaDB := l.at(0) == 'M' && l.at(1) == '!'
+	if isForMariaDB {
 		l.position++
 	}
 	if l.at(0) != '!' {
@@ -146,6 +151,11 @@ func (l *lexer) beginComment() {
 	version, digits := 0, 0
 	for l.position++; isDigit(l.at(0)) && digits < 7; l.position++ {
 		version, digits = version*10+int(l.at(0)-'0'), digits+1
+	}
+	if start := l.position; digits == 5 && version >= firstSkipped && !isForMariaDB { // only MySQL executes it
+		l.skipPast("*/")
+		l.inComment, l.isUnsure = false, l.isUnsure || bytes.Contains(l.sql[start:l.position], []byte("/*"))
+		return
 	}
 	isExecuted := digits == 0 || digits == 5 && version < firstSkipped || digits == 6 && version >= 100000 && version <= oldestServer
 	l.isUnsure = l.isUnsure || !isExecuted

@@ -138,6 +138,16 @@ func (l Login) Packet() []byte {
 	return b
 }
 
+// ChangeUserPacket returns the command COM_CHANGE_USER for a connection with CLIENT_PLUGIN_AUTH.
+func (l Login) ChangeUserPacket() []byte {
+	b := appendCounted(appendTerminated([]byte{mysql.COM_CHANGE_USER}, l.User), l.Proof)
+	b = appendTerminated(append(appendTerminated(b, l.Database), l.Collation, 0), l.Plugin)
+	if l.Capabilities&mysql.CLIENT_CONNECT_ATTRS != 0 {
+		b = appendCounted(b, l.Attributes)
+	}
+	return b
+}
+
 // SwitchPacket returns the request to prove the password with mysql_native_password.
 func SwitchPacket(salt []byte) []byte {
 	return appendTerminated(appendTerminated([]byte{mysql.EOF_HEADER}, mysql.AUTH_NATIVE_PASSWORD), string(salt))

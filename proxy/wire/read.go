@@ -65,6 +65,14 @@ func (c *Conn) Await() error {
 	return c.fill(1)
 }
 
+// IsNextSmall waits for the header of the next packet, and reports whether reading it needs no further memory.
+func (c *Conn) IsNextSmall() (bool, error) {
+	if err := c.fill(headerSize); err != nil {
+		return false, err
+	}
+	return mysql.FixedLengthInt(c.in[c.start:c.start+3]) < idleSize-headerSize, nil
+}
+
 // ReadPacket returns the next packet of at most limit bytes. It is valid until the next read, or Release.
 func (c *Conn) ReadPacket(limit int) ([]byte, error) { return c.read(limit, false) }
 

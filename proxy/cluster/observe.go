@@ -1,0 +1,68 @@
+package cluster
+
+import (
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/go-mysql-org/go-mysql/mysql"
+)
+
+const statusQuery = "SET STATEMENT wsrep_sync_wait=0 FOR SELECT LOWER(variable_name), variable_value, UNIX_TIMESTAMP(), @@wsrep_on " +
+	"FROM information_schema.global_status WHERE variable_name IN ('uptime','threads_connected','wsrep_ready','wsrep_cluster_conf_id') LIMIT 4"
+
+// observe reads the signal and the status of a server. Only the loss of the connection is an error.
+func (w *watcher) observe(s *Server) error {
+	began := time.Now()
+	present, err := s.readOrigin()
+	var result Result
+	if err == nil {
+		result, err = s.Exec(statusQuery)
+	}
+	if code := Code(err); err != nil && code != mysql.ER_UNKNOWN_COM_ERROR {
+		if code != 0 {
+			_, err = s.Run([]byte{mysql.COM_PING})
+		}
+		return err
+	}
+	o := parseStatus(result.Rows)
+	o.isOutside = o.isOutside || err != nil
+	w.update(func(e *evidence) {
+		if s.Node != e.node || began.Before(w.observedAt) {
+			return
+		}
+		if present.Node != "" && began.After(e.seenAt) {
+			e.signal, e.seenAt = present.signal, began
+		}
+		if w.observedNode != s.Node {
+			w.observed = observation{}
+		}
+		if e.note(w.observed, o, time.Now()); err == nil {
+			w.observed, w.observedNode, w.observedAt = o, s.Node, began
+			w.membership.Store(&o.membership)
+		}
+	})
+	return nil
+}
+
+func parseStatus(rows [][]string) observation {
+	var o observation
+	for _, row := range rows {
+		if len(row) != 4 {
+			continue
+		}
+		number, _ := strconv.ParseInt(row[1], 10, 64)
+		switch row[0] {
+		case "uptime":
+			now, _ := strconv.ParseInt(row[2], 10, 64)
+			o.started, o.uptime = now-number, time.Duration(number)*time.Second
+		case "threads_connected":
+			o.connections = int(number)
+		case "wsrep_ready":
+			o.isOutside = row[3] == "1" && !strings.EqualFold(row[1], "ON")
+		case "wsrep_cluster_conf_id":
+			o.membership = row[1]
+		}
+	}
+	return o
+}
