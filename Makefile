@@ -135,6 +135,26 @@ build/mlflow/bin/mlflow:
 	HOME=$(CURDIR)/build micromamba create --yes --quiet --root-prefix $(CURDIR)/build/mamba --prefix $(CURDIR)/build/mlflow \
 	  --override-channels --channel conda-forge mlflow-skinny=3.10 alembic cryptography flask numpy pandas pymysql sqlalchemy
 
+# Debian 12 has old drivers, so they come from npm, from conda-forge, and from a root file system of Debian 13.
+.PHONY: drivers drivers-test
+# Install the drivers of Node.js, Python, PHP, Ruby, Perl and Java in build/drivers; needs Node.js 26 and micromamba.
+drivers: build/drivers/installed
+build/drivers/installed: $(wildcard tests/proxied/clients/drivers/package*.json)
+	@packaging/preflight drivers
+	rm -rf $(@D)
+	install -D -t $(@D)/node $^
+	npm ci --prefix $(@D)/node --engine-strict --ignore-scripts --no-audit --no-fund
+	# mysql-client has the plugin for mysql_native_password, which MySQL's library no longer includes.
+	HOME=$(CURDIR)/build micromamba create --yes --quiet --root-prefix $(CURDIR)/build/mamba --prefix $(CURDIR)/$(@D)/conda \
+	  --override-channels --channel conda-forge mysqlclient=2.2 sqlalchemy=2.1 mysql-client
+	unshare --mount mmdebstrap --quiet --variant=essential --include=php-cli,php-mysql,ruby-mysql2,ruby-activerecord \
+	  --include=libdbd-mysql-perl,libdbd-mariadb-perl,libmariadb-java,libhikaricp-java trixie $(@D)/debian
+	touch $@
+# Run each driver and its pool through the proxy, with failovers.
+drivers-test: drivers
+	@packaging/preflight drivers
+	go test -tags drivers -count=1 -run '^TestRealDrivers' -v ./proxy
+
 CAMPAIGN := $(wildcard build/chaos/bridge)
 
 .PHONY: bridge-differences

@@ -60,6 +60,7 @@ func table() []row {
 		alone("random-faults", long, testRandomFaults),
 		alone("clients", long, testClients),
 		alone("proxy-clients", long, testProxyClients),
+		alone("proxy-drivers", long, command("make", "drivers-test")),
 		alone("proxy-faults", long, testProxyFaults),
 		alone("bench-proxy", suite.ByName, testProxyBench),
 		alone("size", suite.ByName, testSize),

@@ -9,4 +9,6 @@
 //
 // The program answers "ok ID" with the auto-increment value that its driver has returned, or "error NUMBER TEXT".
 // Nothing in the tables refuses a payment that is booked twice.
+//
+// The scripts in clients/drivers are different: they belong to proxy/drivers_test.go.
 package proxied
