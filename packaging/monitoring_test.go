@@ -166,6 +166,18 @@ func TestMonitoringUsesTheExportedMetrics(t *testing.T) {
 	}
 }
 
+func TestMonitoringUsesTheMetricsOfTheProxy(t *testing.T) {
+	t.Parallel()
+	surface := readFile(t, "../tests/surface/testdata/holdfast-proxy.txt")
+	for _, file := range []string{rulesFile, dashboardFile} {
+		for _, match := range regexp.MustCompile(`holdfast_proxy_(\w+)`).FindAllStringSubmatch(readFile(t, file), -1) {
+			if !strings.Contains(surface, "\nmetric "+match[1]+"\n") {
+				t.Errorf("%s uses %s, which the proxy does not export", file, match[0])
+			}
+		}
+	}
+}
+
 func readFile(t *testing.T, file string) string {
 	t.Helper()
 	text, err := os.ReadFile(file)
