@@ -73,8 +73,7 @@ func (s *Session) getReady(r *request) error {
 	switch {
 	case s.transaction.isAborted && r.Kind == statement.Rollback:
 		s.transaction.isAborted = false
-	case s.transaction.isAborted && r.isStatement:
-		s.transaction.isAborted = false
+	case s.transaction.isAborted && r.isStatement: // until noteRefusal has succeeded, since a loss makes the request run again
 		return &answerError{abortError()}
 	case r.losses > 0 && s.isCancelled.Load() && (r.Kind == statement.Read || r.Kind == statement.Write) && r.wasSafeToDrop(&s.state):
 		return &answerError{mysql.NewError(mysql.ER_QUERY_INTERRUPTED, "Query execution was interrupted")}
