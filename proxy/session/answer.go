@@ -39,8 +39,8 @@ type output struct {
 	client       *wire.Conn // nil in a replay
 	capabilities uint32
 	hash         maphash.Hash
-	chunks       int
-	isInRow      bool // the last chunk is not the end of its packet
+	chunks       int  // each part of a large one counts
+	isInRow      bool // the last part is not the end of its packet
 
 	sentChunks   int
 	sentDigest   uint64
@@ -65,11 +65,13 @@ func (o *output) rewind() {
 
 func (o *output) isLive() bool { return o.client != nil && o.chunks >= o.sentChunks }
 
-func (o *output) add(chunk []byte) error {
+func (o *output) add(chunk []byte) error { return o.addPart(wire.Whole(chunk)) }
+
+func (o *output) addPart(p wire.Part) error {
 	if o.isLive() {
-		o.client.AddChunk(chunk)
+		o.client.AddPart(p)
 	}
-	return o.count(chunk)
+	return o.count(p)
 }
 
 // addDefinition leaves the collation of a text column out of the digest. It is that of character_set_results, of which the
@@ -82,13 +84,13 @@ func (o *output) addDefinition(packet []byte) error {
 	if at := len(packet) - fromEnd; at > 0 && packet[at] != binaryCollation {
 		packet[at], packet[at+1] = 0, 0
 	}
-	return o.count(packet)
+	return o.count(wire.Whole(packet))
 }
 
-func (o *output) count(chunk []byte) error {
-	o.hashNumbers(uint64(len(chunk)))
-	o.hash.Write(chunk)
-	o.isInRow = len(chunk) == wire.MaxChunk
+func (o *output) count(p wire.Part) error {
+	o.hashNumbers(uint64(p.Size)) //nolint:gosec // not negative
+	o.hash.Write(p.Bytes)
+	o.isInRow = !p.EndsPacket()
 	if o.chunks++; o.chunks == o.sentChunks && o.hash.Sum64() != o.sentDigest {
 		return errDiffers
 	}
@@ -175,10 +177,24 @@ func (s *Session) readAnswer(r *request, out *output) (answer, error) {
 
 func (rd *reader) next() ([]byte, error) {
 	chunk, err := rd.server.ReadChunk(wire.MaxChunk)
-	if err == nil && len(chunk) == 0 && !rd.out.isInRow {
+	if err == nil && len(chunk) == 0 {
 		return nil, wire.ErrMalformed
 	}
 	return chunk, err
+}
+
+// nextPart returns the next part of the rows. A packet that may end them, or have the OUT parameters of a procedure, comes whole.
+func (rd *reader) nextPart(last wire.Part, isFirstRow bool) (wire.Part, error) {
+	p, err := rd.server.ReadPart(last)
+	switch {
+	case err != nil || rd.out.isInRow || p.Size == wire.MaxChunk:
+		return p, err
+	case p.Size == 0:
+		return p, wire.ErrMalformed
+	case wire.IsError(p.Bytes), wire.IsEnd(p.Bytes), isFirstRow && rd.request.prepared != nil && rd.request.Kind == statement.Once:
+		return rd.server.ReadRest(p)
+	}
+	return p, nil
 }
 
 // readTail reads the result of an empty statement. It stays behind that of the statement before it, which may not be committed yet.
@@ -266,14 +282,15 @@ func (rd *reader) readDefinitions(count int) error {
 func (rd *reader) readRows(needsSeparator bool) error {
 	out := rd.out
 	separatorEnd := 0 // in the pending bytes
+	var part wire.Part
 	for rows := 0; ; {
-		chunk, err := rd.next()
-		if err != nil {
+		var err error
+		if part, err = rd.nextPart(part, rows == 0); err != nil {
 			return err
 		}
-		isLast := !out.isInRow && (wire.IsError(chunk) || wire.IsEnd(chunk))
+		isLast := !out.isInRow && part.EndsPacket() && (wire.IsError(part.Bytes) || wire.IsEnd(part.Bytes))
 		if isLast {
-			err = rd.end(chunk)
+			err = rd.end(part.Bytes)
 		}
 		// The definitions of a cursor end with one EOF packet.
 		if needsSeparator && rd.Status&mysql.SERVER_STATUS_CURSOR_EXISTS == 0 && out.isLive() {
@@ -290,11 +307,12 @@ func (rd *reader) readRows(needsSeparator bool) error {
 		if !out.isInRow {
 			rows, rd.rows = rows+1, rd.rows+1
 		}
-		if err := out.add(chunk); err != nil {
+		if err := out.addPart(part); err != nil {
 			return err
 		}
 		mayBeOut := rows == 1 && !out.isInRow
-		if !mayBeOut && out.isLive() && out.client.PendingSize() >= flushSize {
+		endsSentRow := out.isSentInRow && !out.isInRow // a client within a row can get no error
+		if out.isLive() && (endsSentRow || !mayBeOut && out.client.PendingSize() >= flushSize) {
 			if err := out.flush(); err != nil {
 				return err
 			}
@@ -311,18 +329,16 @@ func (rd *reader) passFile(request []byte) error {
 	if err := errors.Join(rd.out.add(request), rd.out.flush()); err != nil {
 		return err
 	}
-	budget := rd.client.Budget // a part of a file cannot be refused alone
-	rd.client.Budget = nil
-	defer func() { rd.client.Budget = budget }()
-	for isInPacket := false; ; {
-		chunk, err := rd.client.ReadChunk(wire.MaxChunk)
+	for last := (wire.Part{}); ; {
+		part, err := rd.client.ReadPart(last)
 		if err != nil {
 			return errClientGone
 		}
 		rd.out.sentSequence = rd.client.Sequence
-		if err := rd.server.Send(chunk); err != nil || len(chunk) == 0 && !isInPacket {
+		rd.server.AddPart(part)
+		if err := rd.server.Flush(); err != nil || part.Size == 0 && last.EndsPacket() {
 			return err
 		}
-		isInPacket = len(chunk) == wire.MaxChunk
+		last = part
 	}
 }

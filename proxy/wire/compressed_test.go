@@ -70,7 +70,8 @@ func TestAnswersContinueTheFramesOfTheirCommand(t *testing.T) {
 				t.Fatalf("the answer to %.20q is not %q: %v", step.packet, expected, err)
 			}
 		}
-		if c.Release(); len(c.in) != idleSize || len(c.Conn.(*compressed).content.raw.in) != idleSize || c.Conn.(*compressed).inflater != nil {
+		c.Release()
+		if z := c.Conn.(*compressed); len(c.in) != idleSize || len(z.content.raw.in) != idleSize || z.inflater != nil {
 			t.Error("an idle connection keeps a buffer")
 		}
 	}
@@ -145,7 +146,7 @@ func TestAwaitLosesNothingAtADeadline(t *testing.T) {
 			server, command = Compressed(NewConn(server)), deflatedFrame(0, command)
 		}
 		c := NewConn(server)
-		go client.Write(slices.Concat(command, command))
+		go func() { _, _ = client.Write(slices.Concat(command, command)) }()
 		deadlines := 0
 		for range 2 {
 			for slow.isOn = true; errors.Is(c.Await(), os.ErrDeadlineExceeded); deadlines++ {

@@ -77,12 +77,16 @@ func (c *Conn) add(p ...byte) {
 
 func (c *Conn) addSize(n int) { c.add(byte(n), byte(n>>8), byte(n>>16)) } //nolint:gosec // three bytes, by the protocol
 
+func (c *Conn) addHeader(size int) {
+	c.addSize(size)
+	c.add(c.Sequence)
+	c.Sequence++
+}
+
 // AddChunk adds a chunk to what Flush writes. One above 64 KiB is not copied, so it must not change until then. A read
 // never uses the memory of such a chunk again.
 func (c *Conn) AddChunk(chunk []byte) {
-	c.addSize(len(chunk))
-	c.add(c.Sequence)
-	c.Sequence++
+	c.addHeader(len(chunk))
 	if len(chunk) <= pooledSize {
 		c.add(chunk...)
 		return

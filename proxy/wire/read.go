@@ -94,10 +94,15 @@ func (c *Conn) read(limit int, isChunk bool) (packet []byte, err error) {
 	if err != nil {
 		c.unreserve()
 	}
-	if z, ok := c.Conn.(*compressed); ok {
-		c.Sequence = z.sequence // a server goes on with the number of the frames
-	}
+	c.followFrames()
 	return packet, err
+}
+
+// followFrames lets an answer go on with the number of the frames, as that of a server does.
+func (c *Conn) followFrames() {
+	if z, ok := c.Conn.(*compressed); ok {
+		c.Sequence = z.sequence
+	}
 }
 
 // readHeader returns the size of the next chunk. Any number can begin a packet: commands are sent without waiting, and a

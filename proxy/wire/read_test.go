@@ -96,7 +96,8 @@ func TestHeaderAloneGetsNoMemory(t *testing.T) {
 			c := NewConn(peer)
 			c.Budget = budget
 			var err error
-			if allocated := allocatedBy(func() { _, err = c.ReadPacket(1 << 30) }); allocated > pooledSize/2 || err == nil || budget.Used() != 0 {
+			allocated := allocatedBy(func() { _, err = c.ReadPacket(1 << 30) })
+			if allocated > pooledSize/2 || err == nil || budget.Used() != 0 {
 				t.Errorf("allocated %d, reserved %d: %v", allocated, budget.Used(), err)
 			}
 		}
@@ -135,6 +136,28 @@ func TestAddedChunksSurviveLaterReads(t *testing.T) {
 	}
 	for i, row := range rows {
 		if got, err := to.ReadChunk(MaxChunk); !bytes.Equal(got, row) {
+			t.Errorf("row %d has %d bytes: %v", i, len(got), err)
+		}
+	}
+}
+
+func TestPartsAddUpToTheirPackets(t *testing.T) {
+	rows := [][]byte{nil, noise(pooledSize), noise(pooledSize + 1), noise(3 * partSize), noise(MaxChunk), noise(MaxChunk + 70_000)}
+	from, to := sent(t, rows...), sent(t)
+	for i, row := range rows {
+		to.Sequence = 0
+		for part, isEnd := (Part{}), false; !isEnd; isEnd = part.EndsPacket() {
+			var err error
+			if part, err = from.ReadPart(part); err == nil && i == 2 {
+				part, err = from.ReadRest(part)
+			} else if len(part.Bytes) > pooledSize {
+				t.Fatalf("row %d has a part of %d bytes", i, len(part.Bytes))
+			}
+			if to.AddPart(part); errors.Join(err, to.Flush()) != nil {
+				t.Fatalf("row %d: %v", i, err)
+			}
+		}
+		if got, err := to.ReadPacket(1 << 30); !bytes.Equal(got, row) {
 			t.Errorf("row %d has %d bytes: %v", i, len(got), err)
 		}
 	}
