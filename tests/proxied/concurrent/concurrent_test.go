@@ -21,6 +21,7 @@ const (
 	directSessions  = 3
 	// A round goes on until it has had this many replays with each outcome.
 	minReplays = 5
+	maxMoves   = 100
 )
 
 // numbering is a way in which the nodes generate IDs.
@@ -108,11 +109,12 @@ func (r *round) run(t *testing.T, program string) {
 	same := func() int { return r.proxy.count(`replays_total\{outcome="same"`) }
 	differs := func() int { return r.proxy.count(`replays_total\{outcome="differs"`) }
 	moves := 0
-	r.proxy.await(t, "replays have had both outcomes", func() bool {
+	for ; moves < r.minMoves || min(same(), differs()) < minReplays; moves++ {
+		if moves == maxMoves {
+			t.Fatalf("%d moves have given %d replays with the same answers, and %d with others", moves, same(), differs())
+		}
 		r.move(t, false)
-		moves++
-		return moves >= r.minMoves && min(same(), differs()) >= minReplays
-	})
+	}
 	if r.endsWithStop {
 		r.move(t, true)
 	}
