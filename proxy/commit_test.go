@@ -158,6 +158,7 @@ func TestWhatCannotBeProvenEndsTheSession(t *testing.T) {
 		{"HANDLER counter OPEN|DO 7", "unknown_statement", "0,0"},
 		{"SET ROLE NONE|DO 7", "unknown_statement", "0,0"},
 		{"SET timestamp = 1000|DO 7", "system_variable", "0,0"},
+		{"SET session_track_schema = 0; USE information_schema|DO 7", "system_variable", "0,0"},
 		{"SET NAMES gbk|DO 7", "system_variable", "0,0"},
 		{"SELECT 1 / 0|SHOW WARNINGS", "lost_state", "0,0"},
 		{"SELECT SQL_CALC_FOUND_ROWS * FROM counter LIMIT 1|SELECT FOUND_ROWS()", "lost_state", "0,0"},

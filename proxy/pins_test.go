@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"holdfast/internal/commitmark"
 )
 
 func (f *fixture) pinned(reason string) string {
@@ -64,23 +66,58 @@ func TestWhatLeavesNothingDoesNotPin(t *testing.T) {
 	}
 }
 
-func TestANamedLockOfARoutineIsNotLostSilently(t *testing.T) {
+func TestWhatStoredCodeLeavesIsNotLostSilently(t *testing.T) {
 	f := startProxy(t)
-	inNames := func(sql string) string { return strings.ReplaceAll(sql, "X", f.name) }
-	f.runAsRoot(inNames("CREATE FUNCTION DB.locks_X() RETURNS INT DETERMINISTIC RETURN get_lock(CONCAT(UUID()), 0)"),
-		inNames("CREATE PROCEDURE DB.calls_X() DO `locks_X`()"), inNames("CREATE PROCEDURE DB.harmless_X() DO 'no_locks_X'"),
-		inNames("CREATE TABLE DB.jobs_X (id INT PRIMARY KEY)"),
-		inNames("CREATE TRIGGER DB.takes BEFORE INSERT ON DB.jobs_X FOR EACH ROW CALL calls_X()"))
+	inNames := func(sql string) string { return strings.ReplaceAll(sql, "NAME", f.name) }
+	for _, sql := range []string{
+		"CREATE FUNCTION DB.locks_NAME() RETURNS INT DETERMINISTIC RETURN get_lock(CONCAT(UUID()), 0)",
+		"CREATE PROCEDURE DB.calls_NAME() DO `locks_NAME`()",
+		"CREATE PROCEDURE DB.harmless_NAME() BEGIN DECLARE n INT; SELECT 1 INTO n; DO 'no_locks_NAME', 'a@b', @only_read, @@sql_mode; END",
+		"CREATE PROCEDURE DB.counts_NAME() SELECT COUNT(*) INTO @a FROM counter",
+		"CREATE FUNCTION DB.assigns_NAME() RETURNS INT DETERMINISTIC RETURN @a := 7",
+		"CREATE TABLE DB.jobs_NAME (id INT PRIMARY KEY)", "CREATE TABLE DB.runs_NAME (id INT PRIMARY KEY)",
+		"CREATE TRIGGER DB.takes BEFORE INSERT ON DB.jobs_NAME FOR EACH ROW CALL calls_NAME()",
+		"CREATE TRIGGER DB.sets BEFORE INSERT ON DB.runs_NAME FOR EACH ROW SET @a = NEW.id",
+	} {
+		f.runAsRoot(inNames(sql))
+	}
 	for step, expected := range map[string]string{
-		"SELECT locks_X()": closed, "CALL X.CALLS_X": closed, "INSERT INTO jobs_X VALUES (1)": closed, "CALL harmless_X()": "1",
+		"SELECT locks_NAME()": closed, "CALL NAME.CALLS_NAME": closed, "INSERT INTO jobs_NAME VALUES (1)": closed,
+		"DO RELEASE_ALL_LOCKS(); CALL calls_NAME()": closed, "CALL calls_NAME()|DO RELEASE_ALL_LOCKS()": "1", "CALL harmless_NAME()": "1",
+		"CALL counts_NAME()|DO RELEASE_ALL_LOCKS()": closed, "SELECT assigns_NAME()": closed,
+		"SET STATEMENT max_statement_time = 100 FOR INSERT INTO runs_NAME VALUES (1)": closed,
 	} {
 		c := f.connect(classic)
-		f.doAll(c, inNames(step))
+		f.doAll(c, strings.Split(inNames(step), "|")...)
 		f.failOver()
 		f.expect(step, c.do("SELECT 1"), expected)
 	}
-	f.doAll(f.connect(classic), inNames("SELECT locks_X()"))
+	c := f.connect(classic)
+	f.onCommand("COMMIT", true, cutLink)
+	f.expect("a write whose commit is in doubt", c.do(inNames("INSERT INTO jobs_NAME VALUES (2)")), closed)
+	f.doAll(f.connect(classic), inNames("SELECT locks_NAME()"))
 	await(t, "the pin shows", func() bool { return f.pinned("named_lock") == "1" })
+
+	// Without the procedure, the account cannot read the text of root's routines.
+	direct := f.connectDirectly(classic)
+	visible := must(new(commitmark.Routines).Update(func(callees string) (rows [][]string, _ error) {
+		for row := range strings.SplitSeq(f.doAll(direct, commitmark.RoutinesQuery(callees, false)), ";") {
+			rows = append(rows, strings.Split(row, ","))
+		}
+		return rows, nil
+	}))
+	find := func(name string) commitmark.Effect { return visible.Find(strings.ToUpper(inNames(name))) }
+	f.expect("effects", fmt.Sprint(find("harmless_NAME"), find("jobs_NAME"), find("runs_NAME"), find("counter")), "1 1 4 0")
+}
+
+func TestAReplayTakesNoLockThatWasRefused(t *testing.T) {
+	f := startProxy(t)
+	leader, c, lock := f.connect(classic), f.connect(classic), "'"+f.name+"'"
+	f.doAll(leader, "DO GET_LOCK("+lock+", 0)")
+	f.expect("the lock", f.doAll(c, "BEGIN", increase, "SELECT GET_LOCK("+lock+", 0)"), "0")
+	f.failOver()
+	await(t, "the lock is free", func() bool { return f.read("SELECT IS_FREE_LOCK("+lock+")") == "1" })
+	f.expect("the commit and the lock", c.do("COMMIT")+" "+f.read("SELECT IS_FREE_LOCK("+lock+")"), "1213 1")
 }
 
 func TestTheLogNamesThePinWithoutItsValues(t *testing.T) {

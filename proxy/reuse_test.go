@@ -30,7 +30,7 @@ func (f *fixture) reconnect(use func() *client, logIn func() *client) (c *client
 
 func TestANewClientGetsNothingOfTheLastOne(t *testing.T) {
 	f := startProxy(t)
-	f.exec(t, "CREATE ROLE "+f.name+"role", "GRANT "+f.name+"role TO "+f.name)
+	f.exec(t, "CREATE ROLE "+f.name+"role", "GRANT "+f.name+"role TO "+f.name, "SET DEFAULT ROLE "+f.name+"role FOR "+f.name)
 	const query = "SELECT CURRENT_USER(), CURRENT_ROLE(), DATABASE(), @a, LAST_INSERT_ID(), IS_USED_LOCK(DATABASE()), GROUP_CONCAT(variable_name, " +
 		"'=', variable_value ORDER BY 1) FROM information_schema.session_variables WHERE variable_name NOT REGEXP " +
 		"'^(session_track|timestamp|pseudo_thread|rand_seed|gtid_|wsrep_(patch|provider|start)|.*_gtid)' AND variable_name IN " +
@@ -47,6 +47,8 @@ func TestANewClientGetsNothingOfTheLastOne(t *testing.T) {
 		f.expect("the session", firstDifference(expected, got), "")
 		f.expect("its tables", c.do("SELECT * FROM x")+" "+f.data(), "1146 0,0")
 	}
+	role := f.reconnect(func() *client { return f.connect(classic) }, func() *client { return f.connect(classic) }).do("SELECT CURRENT_ROLE()")
+	f.expect("the default role", role, f.name+"role")
 	if f.metric("reused_connections_total") == "0" {
 		t.Error("no connection is counted as used again")
 	}
@@ -60,6 +62,12 @@ func TestAConnectionServesOnlyClientsThatCouldHaveMadeIt(t *testing.T) {
 	if f.serverID(f.connect(modern)) == id {
 		t.Error("a client with other flags has got the connection")
 	}
+	last = f.connect(classic)
+	f.doAll(last, "SET profiling = 1", "SELECT 'private'", "SET profiling = DEFAULT", "reset: ")
+	f.leave(last)
+	last = f.connect(classic)
+	f.expect("the profiles of the last client", last.do("SHOW PROFILES"), "")
+	f.leave(last)
 	f.exec(t, "ALTER USER "+f.name+"b ACCOUNT LOCK")
 	f.leave(f.connect(classic))
 	f.expect("a locked account", f.dial("unix", f.dir+"/socket", classic, f.name+"b", password).problem, "4151")

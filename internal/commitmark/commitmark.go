@@ -116,7 +116,7 @@ func Statements() []string {
 		{"fence_mark", fenceBody},
 		{"set_mark", setBody},
 		{"set_row_count", rowCountBody},
-		{"list_routines", listRoutinesBody},
+		{"list_routines", listRoutinesBody()},
 	} {
 		name := Database + "." + p.name
 		statements = append(statements, create+"PROCEDURE IF NOT EXISTS "+name+p.body, "GRANT EXECUTE ON PROCEDURE "+name+" TO PUBLIC")

@@ -1,66 +1,134 @@
 package commitmark
 
 import (
+	"fmt"
 	"hash/crc32"
+	"maps"
 	"strconv"
+	"strings"
 )
 
-// The lists have a row for each stored function, and for each routine or table with a trigger that may take a named lock.
-// Any account can read them, so a row has only a checksum of the name; 0 if the name can be spelled in several ways.
+// Effect is a set of things that stored code may leave in a session.
+type Effect uint64
+
+// The effects. The server reports only the last.
 const (
-	// ListRoutines reads the list for all databases.
-	ListRoutines = "SET STATEMENT wsrep_sync_wait=0 FOR CALL " + Database + ".list_routines()"
-	// ListVisibleRoutines replaces it where the procedure is missing. A routine whose text is hidden may take a lock.
-	ListVisibleRoutines = "SET STATEMENT wsrep_sync_wait=0, sql_select_limit=1000000 FOR WITH RECURSIVE code AS (" +
-		"SELECT routine_name name, routine_type type, IFNULL(routine_definition, 'GET_LOCK') body FROM information_schema.routines" +
-		" WHERE routine_schema NOT IN " + ownDatabases + listTail
+	TakesLock Effect = 1 << iota
+	SetsVariable
+	ChangesState
+)
 
+// Stored code is the routines, and the triggers by the name of their table. Any account can read the lists, so they have only
+// checksums of names. The queries use no WITH: in a procedure, that can crash MariaDB 10.11.
+const (
 	ownDatabases = "('" + Database + "', 'mysql', 'sys')"
+	triggers     = " UNION ALL SELECT event_object_table, 'TRIGGER', action_statement FROM information_schema.triggers)"
+	allCode      = "(SELECT name, CONCAT(type) type, CONVERT(body_utf8 USING utf8mb3) body FROM mysql.proc WHERE db NOT IN " +
+		ownDatabases + triggers
+	// A routine whose text is hidden may take a lock.
+	visibleCode = "(SELECT routine_name name, routine_type type, IFNULL(routine_definition, 'GET_LOCK') body" +
+		" FROM information_schema.routines WHERE routine_schema NOT IN " + ownDatabases + triggers
 
-	listRoutinesBody = `() READS SQL DATA
-WITH RECURSIVE code AS (
-  SELECT name, CONCAT(type) type, CONVERT(body_utf8 USING utf8mb3) body FROM mysql.proc WHERE db NOT IN ` + ownDatabases + listTail
-
-	listTail = `
-  UNION ALL SELECT event_object_table, 'TRIGGER', action_statement FROM information_schema.triggers
-), locking AS (
-  SELECT name FROM code WHERE LOCATE('GET_LOCK', body)
-  UNION SELECT code.name FROM code JOIN locking
-    ON body REGEXP CONCAT('(?<![[:word:]])', REGEXP_REPLACE(locking.name, '[^[:word:]]', '.'), '(?![[:word:]])')
+	// An assignment with :=, INTO, GET DIAGNOSTICS or an output parameter.
+	silentAssignment = "(?<!@)@[^@[:space:]]+[[:space:]]*:=|INTO[[:space:]]*([[:word:]]+[[:space:]]*,[[:space:]]*)*@|" +
+		"(DIAGNOSTICS|CALL[[:space:]])[^;]*[[:space:](,]@[^@]"
+	reportedChange = "(SET|,)[[:space:]]*@[^[:space:]]+[[:space:]]*=|TEMPORARY"
+	// A client can spell such a name in several ways, or calls it by another one.
+	isVague = "(c.name REGEXP '[^!-~]' OR c.type LIKE 'PACKAGE%')"
+	noLimit = " LIMIT 1000000"
 )
-SELECT DISTINCT IF(name REGEXP '[^!-~]' OR type LIKE 'PACKAGE%', 0, CRC32(UPPER(name))), name IN (SELECT name FROM locking)
-FROM code WHERE type = 'FUNCTION' OR name IN (SELECT name FROM locking) LIMIT 1000000`
-)
 
-// Routines is a list of the routines: whether each takes a named lock, by its checksum.
-type Routines struct {
-	takesLock map[uint32]bool
-	hasLock   bool
+// effectsQuery has a row for each name with an effect, and one for all others. The last column changes with any text.
+func effectsQuery(code string) string {
+	return "SELECT IF(effect, name, 0) k, IF(effect, vague, 0) v, effect, SUM(text) FROM (SELECT CRC32(UPPER(c.name)) name, " + isVague +
+		" vague, (LOCATE('GET_LOCK', body) > 0) + 2 * (body REGEXP '" + silentAssignment + "') + 4 * (body REGEXP '" + reportedChange +
+		"') effect, CRC32(CONCAT_WS(' ', c.name, body)) text FROM " + code + " c) e GROUP BY k, v, effect" + noLimit
 }
 
-// ParseRoutines parses the rows of a list.
-func ParseRoutines(rows [][]string) *Routines {
-	r := &Routines{takesLock: map[uint32]bool{}}
-	for _, row := range rows {
-		if len(row) == 2 {
-			sum, _ := strconv.ParseUint(row[0], 10, 32) // 0 stands for any name
-			r.takesLock[uint32(sum)] = r.takesLock[uint32(sum)] || row[1] == "1"
-			r.hasLock = r.hasLock || row[1] == "1"
+// callersQuery has a row for each name whose text has one of the callees.
+func callersQuery(code, callees string) string {
+	return "SELECT CRC32(UPPER(c.name)), " + isVague + ", CRC32(UPPER(d.name)), 0 FROM " + code + " c JOIN " + code + " d" +
+		" WHERE FIND_IN_SET(CRC32(UPPER(d.name)), " + callees + ") AND IF(LOCATE(d.name, c.body)," +
+		" c.body REGEXP CONCAT('(?<![[:word:]])', REGEXP_REPLACE(d.name, '[^[:word:]]', '.'), '(?![[:word:]])'), FALSE)" + noLimit
+}
+
+func listRoutinesBody() string {
+	return "(callees LONGTEXT CHARACTER SET ascii) READS SQL DATA\nIF LENGTH(callees) > 0 THEN\n  " + callersQuery(allCode, "callees") +
+		";\nELSE\n  " + effectsQuery(allCode) + ";\nEND IF"
+}
+
+// RoutinesQuery returns a statement for [Routines.Update]. Without the procedure, it reads what the account can see.
+func RoutinesQuery(callees string, hasProcedure bool) string {
+	const prefix = "SET STATEMENT wsrep_sync_wait=0, max_statement_time=0, sql_big_selects=1 FOR "
+	switch {
+	case hasProcedure:
+		return fmt.Sprintf("%sCALL %s.list_routines('%s')", prefix, Database, callees)
+	case callees == "":
+		return prefix + effectsQuery(visibleCode)
+	}
+	return prefix + callersQuery(visibleCode, "'"+callees+"'")
+}
+
+// Routines has the effects of stored code, also through other stored code. Its zero value is empty.
+type Routines struct {
+	version    uint64
+	effects    map[uint64]Effect // by checksum
+	vague, all Effect
+}
+
+// Update returns the present list. query returns the rows of [RoutinesQuery]. Following the calls can take a second in a large
+// schema, and a failover waits for the list. So that is done only if some text has changed.
+func (r *Routines) Update(query func(callees string) ([][]string, error)) (*Routines, error) {
+	rows, err := query("")
+	next, isVague := &Routines{effects: map[uint64]Effect{}}, map[uint64]bool{}
+	for _, row := range parseNumbers(rows) {
+		next.version += row[3]
+		if row[2] != 0 {
+			next.effects[row[0]] |= Effect(row[2])
+			isVague[row[0]] = isVague[row[0]] || row[1] != 0
 		}
 	}
-	return r
+	if err != nil || next.version == r.version {
+		return r, err
+	}
+	for grown := maps.Clone(next.effects); len(grown) > 0; {
+		var callees []string
+		for name := range grown {
+			callees = append(callees, fmt.Sprint(name))
+		}
+		if rows, err = query(strings.Join(callees, ",")); err != nil {
+			return r, err
+		}
+		clear(grown)
+		for _, row := range parseNumbers(rows) {
+			isVague[row[0]] = isVague[row[0]] || row[1] != 0
+			if effects := next.effects[row[0]] | next.effects[row[2]]; effects != next.effects[row[0]] {
+				next.effects[row[0]], grown[row[0]] = effects, effects
+			}
+		}
+	}
+	for name, effects := range next.effects {
+		if next.all |= effects; isVague[name] {
+			next.vague |= effects
+		}
+	}
+	return next, nil
 }
 
-// Find reports whether a name in upper case may be that of a routine, and of one that takes a named lock. An empty name
-// stands for any. A nil list has no routine.
-func (r *Routines) Find(name string) (exists, takesLock bool) {
-	switch {
-	case r == nil || len(r.takesLock) == 0:
-		return false, false
-	case name == "":
-		return true, r.hasLock
+func parseNumbers(rows [][]string) [][4]uint64 {
+	numbers := make([][4]uint64, len(rows))
+	for i, row := range rows {
+		for j, text := range row[:min(len(row), 4)] {
+			numbers[i][j], _ = strconv.ParseUint(text, 10, 64) // NULL is 0
+		}
 	}
-	takesLock, exists = r.takesLock[crc32.ChecksumIEEE([]byte(name))]
-	anyTakesLock, anyExists := r.takesLock[0]
-	return exists || anyExists, takesLock || anyTakesLock
+	return numbers
+}
+
+// Find returns the effects that a name in upper case may have. An empty name stands for any.
+func (r *Routines) Find(name string) Effect {
+	if r.all == 0 || name == "" {
+		return r.all
+	}
+	return r.effects[uint64(crc32.ChecksumIEEE([]byte(name)))] | r.vague
 }

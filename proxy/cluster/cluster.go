@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"holdfast/internal/commitmark"
 	"holdfast/proxy/credentials"
 	"holdfast/proxy/metrics"
 	"holdfast/proxy/wire"
@@ -60,6 +61,7 @@ func New(config Config) (*Cluster, error) {
 	}
 	c.tenure, c.endTenure = context.WithCancel(context.Background())
 	c.membership.Store(new(string))
+	c.catalog.routines.Store(&commitmark.Routines{})
 	go hangups.follow(c.noticeHangup)
 	return c, nil
 }

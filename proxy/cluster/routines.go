@@ -10,8 +10,8 @@ import (
 	"holdfast/internal/commitmark"
 )
 
-// catalog has the last list of the routines. The server reports neither a named lock that a routine takes, nor that
-// a routine has run. So a session keeps the names that it has called, and the list says what they can do.
+// catalog has the last list of the routines. The server reports neither a named lock that a routine takes, nor each
+// variable that it sets, nor that it has run. So a session keeps the names that it has called, and the list says what they can do.
 type catalog struct {
 	routines atomic.Pointer[commitmark.Routines]
 	isWanted atomic.Bool
@@ -20,7 +20,7 @@ type catalog struct {
 	readAt, dueAt time.Time
 }
 
-// Routines returns the last list of the routines; nil before the first one.
+// Routines returns the last list of the routines.
 func (c *Cluster) Routines() *commitmark.Routines { return c.catalog.routines.Load() }
 
 // WantRoutines asks the watcher to read the list again soon.
@@ -52,15 +52,18 @@ func (s *Server) pollRoutines() {
 
 func (s *Server) readRoutines() error {
 	began := time.Now()
-	result, err := s.Exec(commitmark.ListRoutines)
-	if code := Code(err); code == mysql.ER_SP_DOES_NOT_EXIST || code == mysql.ER_PROCACCESS_DENIED_ERROR {
-		result, err = s.Exec(commitmark.ListVisibleRoutines)
-	}
+	routines, err := s.cluster.Routines().Update(func(callees string) ([][]string, error) {
+		result, err := s.Exec(commitmark.RoutinesQuery(callees, true))
+		if code := Code(err); code == mysql.ER_SP_DOES_NOT_EXIST || code == mysql.ER_PROCACCESS_DENIED_ERROR {
+			result, err = s.Exec(commitmark.RoutinesQuery(callees, false))
+		}
+		return result.Rows, err
+	})
 	if err != nil {
 		return err
 	}
 	c := &s.cluster.catalog
-	c.routines.Store(commitmark.ParseRoutines(result.Rows))
+	c.routines.Store(routines)
 	c.readAt, c.dueAt = began, began.Add(100*time.Since(began))
 	return nil
 }

@@ -14,6 +14,8 @@ import (
 const (
 	maxSpares = 16
 	spareTime = 2 * time.Second
+	// spareCommands is the number of answers that a spare has not read.
+	spareCommands = 2
 )
 
 // handshake is what a change of user cannot change.
@@ -28,9 +30,10 @@ func handshakeOf(login wire.Login) handshake {
 func (s *Server) Spare(login wire.Login) {
 	c := s.cluster
 	s.onFate.Store(nil)
-	// The locks of the session must end now. The next user reads the answer.
+	// The locks of the session must end now. The next user reads the answers.
 	_ = s.SetDeadline(time.Now().Add(time.Second))
 	s.AddCommand([]byte{mysql.COM_RESET_CONNECTION})
+	s.AddCommand(wire.Query("SET ROLE NONE")) // a role outlasts both the reset and a change of user
 	err := s.Flush()
 	s.Release()
 	c.mu.Lock()
@@ -45,10 +48,10 @@ func (s *Server) Spare(login wire.Login) {
 	}
 }
 
-// quitSpare reads the answer first, since the server would log the reset of the connection.
+// quitSpare reads the answers first, since the server would log the reset of the connection.
 func (s *Server) quitSpare() {
 	_ = s.SetDeadline(time.Now().Add(time.Second))
-	_, _ = s.read(1) // the connection ends either way
+	_, _ = s.read(spareCommands) // the connection ends either way
 	s.Quit()
 }
 
@@ -83,7 +86,7 @@ func (c *Cluster) dropSpares(age time.Duration) bool {
 
 // reuse logs a new client in on a spare.
 func (s *Server) reuse(login wire.Login, password string) error {
-	if _, err := s.read(1); err != nil {
+	if _, err := s.read(spareCommands); err != nil {
 		return wire.ErrMalformed // not an answer to the login
 	}
 	if err := s.ChangeUser(login, password); err != nil {

@@ -3,8 +3,11 @@ package cluster
 import (
 	"context"
 	"errors"
+	"net"
+	"slices"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"github.com/go-mysql-org/go-mysql/mysql"
@@ -45,7 +48,6 @@ type round struct {
 	context.Context //nolint:containedctx // it ends with the first answer
 	answers         chan answer
 	began           time.Time
-	dials           atomic.Int32 // that have begun, and not ended
 }
 
 // answer is the end of a ping or of a login.
@@ -99,6 +101,7 @@ func (w *watcher) awaitAnswer(ctx context.Context, current *Server, isCheck bool
 		go w.ping(r, current, w.pings%int(time.Second/pingInterval) == 0)
 		unused = nil
 	}
+	var dials []chan struct{} // each is closed when its attempt has connected or failed
 	for refusals := 0; ; {
 		select {
 		case <-ctx.Done():
@@ -108,7 +111,8 @@ func (w *watcher) awaitAnswer(ctx context.Context, current *Server, isCheck bool
 			return nil
 		case <-next.C:
 			w.noteSilence(r.began)
-			go w.logIn(r)
+			dials = append(slices.DeleteFunc(slices.Clone(dials), isClosed), make(chan struct{}))
+			go w.logIn(r, dials)
 			next.Reset(w.pause(time.Since(r.began)))
 		case a := <-r.answers:
 			switch {
@@ -158,17 +162,31 @@ func (w *watcher) ping(r *round, s *Server, observes bool) {
 	r.deliver(answer{s, err})
 }
 
-func (w *watcher) logIn(r *round) {
+func isClosed(c chan struct{}) bool {
+	select {
+	case <-c:
+		return true
+	default:
+		return false
+	}
+}
+
+// isUnreachable reports whether the network has refused or lost a connection. No KILL causes that.
+func isUnreachable(err error) bool {
+	e, isDial := errors.AsType[*net.OpError](err)
+	_, isLookup := errors.AsType[*net.DNSError](err)
+	return isDial && !isLookup && (e.Timeout() || errors.Is(err, syscall.ECONNREFUSED) || errors.Is(err, syscall.EHOSTUNREACH))
+}
+
+// logIn makes the last attempt of dials.
+func (w *watcher) logIn(r *round, dials []chan struct{}) {
 	const utf8mb4 = 45
 	accounts, turn := w.Credentials.Accounts(), w.account.Load()
 	account := accounts[int(turn)%len(accounts)]
 	began := time.Now()
-	earlier := r.dials.Add(1) - 1
 	socket, err := dialer().DialContext(r, "tcp", w.Address)
-	// No KILL keeps an address from answering. An earlier attempt that still waits has found it silent.
-	if waiting := r.dials.Add(-1); r.Err() == nil && (err != nil || earlier > 0 && waiting > 0) {
-		w.update(func(e *evidence) { e.signAt = time.Now() })
-	}
+	close(dials[len(dials)-1])
+	roundTrip, wasSilent := time.Since(began), isUnreachable(err)
 	var s *Server
 	if err == nil {
 		w.logins.Add(1)
@@ -184,6 +202,17 @@ func (w *watcher) logIn(r *round) {
 			s.Cut()
 			s = nil
 		}
+	}
+	// A node without a signal can give the address up and get it back between two attempts. Then an earlier one still waits.
+	if err == nil && !s.signal.IsServing() && len(dials) > 1 {
+		select {
+		case <-dials[0]:
+		case <-time.After(2*roundTrip + pingPatience):
+			wasSilent = true
+		}
+	}
+	if wasSilent {
+		w.update(func(e *evidence) { e.signAt = time.Now() })
 	}
 	r.deliver(answer{s, err})
 }

@@ -160,7 +160,7 @@ func isFinalForLogin(err error) bool {
 
 // open begins a session on the cluster.
 func (s *Session) open(login wire.Login) error {
-	s.login = login
+	s.login, s.openedAt = login, time.Now()
 	err := s.connect(login, s.provenPassword, time.Now().Add(s.proxy.GiveUpAfter), func(st state, f facts) error {
 		s.begin(st, f)
 		return nil
@@ -174,9 +174,22 @@ func (s *Session) open(login wire.Login) error {
 	return err
 }
 
+// A connection keeps its ID for the next client. A late KILL is meant for a session that has lasted, or for a slow statement.
+const (
+	shortSession = 10 * time.Second
+	shortCommand = time.Second
+)
+
+// spoils reports whether the next client of a connection could suffer from a request. What the proxy does not know may outlast a
+// change of user, as the profiles of statements do.
+func spoils(st *state, r *request, now time.Time) bool {
+	return st.pin != "" || slices.ContainsFunc(r.Variables, isUnknownVariable) || now.Sub(r.began) > shortCommand
+}
+
 // release gives up the connection to the server between two commands.
 func (s *Session) release() {
-	if isFree := s.proxy.detach(s); isFree && s.facts.isReusable && s.state.pin == "" && !s.server.IsLost() {
+	isFree := s.proxy.detach(s) && !s.isSpoiled && s.state.pin == "" && time.Since(s.openedAt) < shortSession
+	if isFree && s.facts.isReusable && !s.server.IsLost() {
 		s.server.Spare(s.login)
 	} else {
 		s.server.Quit()

@@ -8,6 +8,7 @@ import (
 
 	"github.com/go-mysql-org/go-mysql/mysql"
 
+	"holdfast/proxy/cluster"
 	"holdfast/proxy/statement"
 )
 
@@ -74,6 +75,9 @@ func (e *endError) Error() string {
 	if e.cause == nil {
 		return explanations()[e.reason]
 	}
+	if code := cluster.Code(e.cause); code != 0 && e.reason != refusedByServer && e.reason != clusterAway {
+		return fmt.Sprintf("%s: error %d", explanations()[e.reason], code) // its text can quote the statement
+	}
 	return fmt.Sprintf("%s: %v", explanations()[e.reason], e.cause)
 }
 
@@ -86,7 +90,7 @@ const (
 
 // obstacle returns why a session cannot go on after its connection was lost during a request, or "".
 func obstacle(st *state, r *request) reason {
-	acquires := slices.IndexFunc(r.Effects, func(e statement.Effect) bool { return !e.Releases })
+	acquires := slices.IndexFunc(r.Effects, isAcquisition)
 	switch {
 	case st.obstacle() != "":
 		return st.obstacle()
@@ -101,6 +105,8 @@ func obstacle(st *state, r *request) reason {
 	}
 	return ""
 }
+
+func isAcquisition(e statement.Effect) bool { return !e.Releases }
 
 // idleLimit returns how long the server would wait for the next command.
 func idleLimit(st *state) time.Duration {

@@ -24,6 +24,7 @@ type holdings struct {
 type call struct {
 	name        string
 	hidesReport bool // in a statement that is itself a change of state, so the server's report does not show the routine's
+	isUnlocked  bool // all named locks were released after it
 }
 
 func reasonFor(class statement.Class) reason {
@@ -50,10 +51,12 @@ func (h *holdings) obstacle() reason {
 // pinOfCalls returns why the routines that a session has called keep it from being restored, and the name of one; or "".
 func pinOfCalls(calls []call, routines *commitmark.Routines) (why reason, name string) {
 	for _, c := range calls {
-		switch exists, takesLock := routines.Find(c.name); {
-		case takesLock:
+		switch effects := routines.Find(c.name); {
+		case effects&commitmark.TakesLock != 0 && !c.isUnlocked:
 			return namedLock, c.name
-		case exists && c.hidesReport:
+		case effects&commitmark.SetsVariable != 0:
+			return userVariable, c.name
+		case effects&commitmark.ChangesState != 0 && c.hidesReport:
 			return changedState, c.name
 		}
 	}
@@ -92,7 +95,7 @@ func (h *holdings) holds(class statement.Class) bool {
 
 func (h *holdings) noteCalls(names []string, hidesReport bool) {
 	for _, name := range names {
-		c := call{name, hidesReport}
+		c := call{name: name, hidesReport: hidesReport}
 		if len(h.calls) >= maxHoldings && !slices.Contains(h.calls, c) {
 			c.name = ""
 		}
@@ -100,6 +103,16 @@ func (h *holdings) noteCalls(names []string, hidesReport bool) {
 			h.calls = append(slices.Clip(h.calls), c)
 		}
 	}
+}
+
+func (h *holdings) unlockCalls() {
+	var calls []call
+	for _, c := range h.calls {
+		if c.isUnlocked = true; !slices.Contains(calls, c) {
+			calls = append(calls, c)
+		}
+	}
+	h.calls = calls
 }
 
 // hasNotRun reports whether the server has refused a statement before it began.
@@ -127,18 +140,18 @@ func (st *state) noteEffects(r *request, a *answer) {
 	if r.Kind == statement.Begin && a.err == nil {
 		st.release(statement.Holding{Class: statement.Snapshot})
 	}
-	st.noteCalls(r.Calls, r.Has(statement.SetsVariables))
 	for _, e := range r.Effects {
 		h := st.resolve(e.Holding, r)
 		switch mayBePartial := a.results > 0 || h.Class == statement.UserVariable || h.Class == statement.NamedLock; {
 		case e.Releases && a.err == nil:
 			if st.release(h); h.Class == statement.NamedLock { // also those of routines
-				st.calls = slices.DeleteFunc(slices.Clone(st.calls), func(c call) bool { return !c.hidesReport })
+				st.unlockCalls()
 			}
 		case !e.Releases && (a.err == nil || mayBePartial):
 			st.hold(h)
 		}
 	}
+	st.noteCalls(r.Calls, explainsChange(r, st.database) || a.err != nil) // an error has no report
 }
 
 // resolve completes the name of a holding.

@@ -61,19 +61,22 @@ func (p *Proxy) findTarget(kill *statement.Kill) (target *Session, isAmbiguous b
 		}
 	}
 	for _, s := range p.sessions {
-		if other := s.shared.Load(); target == nil && other != nil && other.server.Greeting.ID == id && !other.server.IsLost() {
+		if other := s.shared.Load(); other != nil && other.server.Greeting.ID == id && !other.server.IsLost() {
+			isAmbiguous = isAmbiguous || target != nil && target != s
 			target = s
-			target.isTargeted = true
 		}
+	}
+	if target != nil {
+		target.isTargeted = true
 	}
 	return target, isAmbiguous
 }
 
-// detach takes its connection from an ending session, and reports whether no KILL can still be meant for that connection.
+// detach takes its connection from an ending session, and reports whether no KILL is on its way to that connection.
 func (p *Proxy) detach(s *Session) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return s.shared.Swap(nil) != nil && !s.isTargeted && p.readIDs[s] == nil
+	return s.shared.Swap(nil) != nil && !s.isTargeted
 }
 
 // translateKill gives a KILL the ID that its target has now, and keeps the target from running its query again. The

@@ -32,7 +32,7 @@ func (s *Session) publishPins(r *request) {
 		last = *p
 	}
 	why := s.state.obstacle()
-	if why == last.reason && len(s.state.calls) == len(last.calls) {
+	if why == last.reason && slices.Equal(s.state.calls, last.calls) {
 		return
 	}
 	present := &pins{user: s.login.User, reason: why, calls: s.state.calls}
@@ -45,9 +45,9 @@ func (s *Session) publishPins(r *request) {
 	}
 	outline := "(the login)"
 	if r.prepared != nil {
-		outline = statement.Outline(r.prepared.packet[1:], s.state.mode())
+		outline = statement.Outline(r.prepared.packet[1:], r.mode)
 	} else if r.isStatement {
-		outline = statement.Outline(r.packet[1:], s.state.mode())
+		outline = statement.Outline(r.packet[1:], r.mode)
 	}
 	if !isLexable(s.state.variables["character_set_client"]) { // the outline could have a part of a value
 		outline = "(in a character set that the proxy cannot read)"

@@ -286,7 +286,7 @@ func (s *Session) parsePrepare(r *request) error {
 	if !s.statements.budget.Reserve(p.size()) {
 		return s.proxy.refuseForMemory()
 	}
-	mode := s.state.mode()
+	mode := r.mode
 	mode.Constants = nil // they can change before the execution
 	p.Statement, p.packet, p.id = classify(r.packet[1:], mode), bytes.Clone(r.packet), s.statements.nextID()
 	r.preparing, r.reserved = p, p.size()

@@ -55,7 +55,7 @@ func (s *Session) recover(r *request, cause error) error {
 			st.lost |= statement.ReadsWarnings
 		}
 	}
-	if r.losses++; (r.losses > maxLosses || r.crashes >= maxCrashes) && !r.isCommitted && !r.mustSucceed {
+	if r.losses++; (r.losses > maxLosses || r.crashes >= maxCrashes && !r.mustSucceed) && !r.isCommitted {
 		return &endError{reason: tooManyLosses, cause: cause}
 	}
 	s.proxy.Metrics.Reconnects.Add(1)
@@ -98,11 +98,15 @@ func (s *Session) takeOver(r *request, old *cluster.Server, f facts) error {
 	if f.identity != s.facts.identity {
 		return &endError{reason: refusedByServer, cause: fmt.Errorf("the account and role are now %s", f.identity)}
 	}
-	if len(s.state.calls) > 0 {
-		if err := s.server.ReadRoutines(s.idleSince); err != nil {
+	calls, calledBy := s.state.calls, s.idleSince
+	if r.isCommitting && r.wrapping == withMark { // it may not run again
+		calls, calledBy = r.next.calls, r.began
+	}
+	if len(calls) > 0 {
+		if err := s.server.ReadRoutines(calledBy); err != nil {
 			return err
 		}
-		if why, name := pinOfCalls(s.state.calls, s.proxy.Routines()); why != "" {
+		if why, name := pinOfCalls(calls, s.proxy.Routines()); why != "" {
 			return &endError{reason: why, cause: fmt.Errorf("it has used %s", name)}
 		}
 	}

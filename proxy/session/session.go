@@ -33,9 +33,11 @@ type Session struct {
 
 	server          *cluster.Server
 	facts           facts
-	isRestored      bool      // the server has the state and the transaction
-	isRowCountStale bool      // the last statement on the server was not the client's
-	changedRows     uint64    // by the server's counters, when the proxy last read them
+	isRestored      bool   // the server has the state and the transaction
+	isRowCountStale bool   // the last statement on the server was not the client's
+	changedRows     uint64 // by the server's counters, when the proxy last read them
+	isSpoiled       bool   // its connection must not pass to another client
+	openedAt        time.Time
 	isWriter        bool      // it has needed a mark
 	idleSince       time.Time // the end of the last command
 
@@ -58,7 +60,8 @@ type request struct {
 	statement.Statement
 	command     byte
 	packet      []byte
-	asSent      []byte // an execution before the types were added
+	asSent      []byte         // an execution before the types were added
+	mode        statement.Mode // before it
 	isStatement bool
 	isAlone     bool      // for the client, it is a transaction of its own
 	prepared    *prepared // that it uses
@@ -118,6 +121,7 @@ func (s *Session) serve() error {
 		}
 		s.statements.budget.Release(r.reserved)
 		s.publishPins(&r)
+		s.isSpoiled = s.isSpoiled || spoils(&s.state, &r, time.Now())
 		if e, ok := errors.AsType[*answerError](err); ok {
 			err = s.sendError(e.MyError)
 		}
@@ -151,10 +155,10 @@ func (s *Session) dispatch(r *request) error {
 	if len(r.packet) > 0 {
 		r.command = r.packet[0]
 	}
-	r.Kind = statement.Setting
+	r.Kind, r.mode = statement.Setting, s.state.mode()
 	switch r.command {
 	case mysql.COM_QUERY:
-		r.Statement, r.isStatement = classify(r.packet[1:], s.state.mode()), true
+		r.Statement, r.isStatement = classify(r.packet[1:], r.mode), true
 	case mysql.COM_STMT_EXECUTE, wire.ComBulkExecute, mysql.COM_STMT_FETCH, mysql.COM_STMT_RESET:
 		if err := s.parsePreparedCommand(r); err != nil {
 			return err

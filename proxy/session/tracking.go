@@ -98,7 +98,7 @@ func (s *Session) readVariables(r *request, a *answer, next *state) error {
 	if slices.ContainsFunc(r.Variables, func(name string) bool { return isTracking(name) && name != "session_track_system_variables" }) {
 		commands = append(commands, wire.Query("SET "+trackAll))
 		// The server may have stopped to track writes, or other statements may have run without any tracking.
-		if next.inTransaction() && slices.Contains(r.Variables, "session_track_transaction_info") || r.Has(statement.Mixes) {
+		if next.inTransaction() && slices.Contains(r.Variables, "session_track_transaction_info") || a.results > 0 {
 			next.pinFor(unknownVariable)
 		}
 	}

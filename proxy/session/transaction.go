@@ -2,6 +2,7 @@ package session
 
 import (
 	"bytes"
+	"slices"
 
 	"github.com/go-mysql-org/go-mysql/mysql"
 
@@ -104,6 +105,8 @@ func (s *Session) record(r *request, a *answer, ids insertIDs, next *state) {
 		t.mark = 0
 		s.dropEntries(notReplayable)
 	case r.command == mysql.COM_STMT_FETCH, r.Kind == statement.Write && r.Has(statement.ReadsFoundRows|statement.ReadsSequence|statement.ReadsWarnings):
+		s.dropEntries(notReplayable)
+	case slices.ContainsFunc(r.Effects, isAcquisition): // a replay could get a lock that was refused, and no rollback frees it
 		s.dropEntries(notReplayable)
 	case r.Kind == statement.RollbackTo: // the savepoint may be older than the mark
 		t.mark = 0

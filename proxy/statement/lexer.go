@@ -144,6 +144,7 @@ func (l *lexer) beginComment() {
 		l.position++
 	}
 	if l.at(0) != '!' {
+		l.isUnsure = l.isUnsure || !bytes.Contains(l.sql[l.position:], []byte("*/"))
 		l.skipPast("*/")
 		return
 	}

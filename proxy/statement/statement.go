@@ -130,11 +130,12 @@ func Classify(sql []byte, mode Mode) Statement {
 		}
 		p.join(first.Kind, kind)
 	}
+	p.isUnsure = p.isUnsure || p.inComment // it is not closed
 	s := p.finish()
 	switch {
 	case count > 1:
 		s.First = new(first)
-	case count == 0, isBlank(sql[firstEnd:]):
+	case count == 0, s.Has(Unknown), isBlank(sql[firstEnd:]):
 	case semicolons > 0: // an empty statement is a syntax error
 		s.Kind, s.Kill = Once, nil
 	default:

@@ -17,6 +17,7 @@ var examples = []struct {
 	{"/* a; */ (SELECT ';', \"\\\";\", `a;`) -- ; COMMIT\n", Read, Selects},
 	{"SELECT 1--1; COMMIT", Once, Selects | Mixes},
 	{"DELETE FROM t; -- note", Write, EndsWithComment},
+	{"COMMIT; /* note", Once, Unknown},
 	{"DELETE FROM t; ; -- note", Once, 0},
 	{"SELECT /*!40001 SQL_NO_CACHE */ next FROM t", Read, Selects},
 	{"/*!99999 SELECT */ COMMIT", Commit, 0},
@@ -144,6 +145,7 @@ func TestAnOutlineHasNoValues(t *testing.T) {
 	for sql, expected := range map[string]string{
 		"/* secret */ SELECT @a := f('secret', \"secret\", 4711, 0x5ec, x'5ec') -- secret": "SELECT @a := f(?, ?, ?, ?, x?)",
 		"HANDLER `t` READ k = ('sec\\'ret'":                                                "HANDLER `t` READ k = (?",
+		"DO 1; DO 'O'secret'":                                                              "DO ?",
 		"DO /*M!999999 ' */ 'secret'":                                                      "DO",
 	} {
 		if got := Outline([]byte(sql), Mode{}); got != expected {
