@@ -11,7 +11,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	driver "github.com/go-sql-driver/mysql"
+	gomysql "github.com/go-sql-driver/mysql"
 )
 
 // counted counts the bytes that a client writes.
@@ -32,12 +32,12 @@ func TestGoDriverCompresses(t *testing.T) {
 			var written atomic.Int64
 			// The driver sends a value above a third of that size by a command without an answer.
 			const options = "?compress=true&maxAllowedPacket=20000000&tls="
-			config := must(driver.ParseDSN(f.name + ":" + password + "@/" + f.name + options + tls))
+			config := must(gomysql.ParseDSN(f.name + ":" + password + "@/" + f.name + options + tls))
 			config.DialFunc = func(context.Context, string, string) (net.Conn, error) {
 				socket, err := net.Dial("unix", f.dir+"/socket")
 				return counted{socket, &written}, err
 			}
-			db := sql.OpenDB(must(driver.NewConnector(config)))
+			db := sql.OpenDB(must(gomysql.NewConnector(config)))
 			defer db.Close()
 			c := must(db.Conn(t.Context()))
 			defer c.Close()
@@ -57,8 +57,8 @@ func TestGoDriverCompresses(t *testing.T) {
 			must(c.ExecContext(t.Context(), "UPDATE counter SET n = n + ? WHERE id = 1", 5))
 			f.failOver()
 			must(c.ExecContext(t.Context(), "COMMIT"))
-			driver.RegisterReaderHandler(f.name, func() io.Reader { return strings.NewReader(strings.Repeat("7\n", 20_000)) })
-			defer driver.DeregisterReaderHandler(f.name)
+			gomysql.RegisterReaderHandler(f.name, func() io.Reader { return strings.NewReader(strings.Repeat("7\n", 20_000)) })
+			defer gomysql.DeregisterReaderHandler(f.name)
 			must(c.ExecContext(t.Context(), "LOAD DATA LOCAL INFILE 'Reader::"+f.name+"' INTO TABLE t (v)"))
 			f.expect("the data", value("SELECT CONCAT(SUM(v), ' ', (SELECT SUM(n) FROM counter)) FROM t"), "140000 5")
 		})

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"io"
 	"net"
-	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -115,13 +114,7 @@ func (s script) proceed(when, expected string) {
 // expectAllZero fails the test if any series of a metric is not 0.
 func (f *fixture) expectAllZero(when, metric string) {
 	f.t.Helper()
-	web := http.Client{Transport: &http.Transport{
-		DisableKeepAlives: true,
-		DialContext:       func(context.Context, string, string) (net.Conn, error) { return net.Dial("unix", f.dir+"/metrics") },
-	}}
-	response := must(web.Get("http://proxy/metrics"))
-	defer response.Body.Close()
-	text, name := string(must(io.ReadAll(response.Body))), "holdfast_proxy_"+metric
+	text, name := string(f.scrape()), "holdfast_proxy_"+metric
 	if !strings.Contains(text, "# TYPE "+name+" ") {
 		f.t.Errorf("the metrics have no %s", metric)
 	}

@@ -130,16 +130,20 @@ func (f *fixture) clear() {
 	f.runAsRoot("DELETE FROM DB.t", "UPDATE DB.counter SET n = 0")
 }
 
-// metric returns the value of a series, without the prefix of its name.
-func (f *fixture) metric(series string) string {
-	f.t.Helper()
+func (f *fixture) scrape() []byte {
 	web := http.Client{Transport: &http.Transport{
 		DisableKeepAlives: true,
 		DialContext:       func(context.Context, string, string) (net.Conn, error) { return net.Dial("unix", f.dir+"/metrics") },
 	}}
 	response := must(web.Get("http://proxy/metrics"))
 	defer response.Body.Close()
-	match := regexp.MustCompile(`(?m)^holdfast_proxy_` + regexp.QuoteMeta(series) + ` (.*)$`).FindSubmatch(must(io.ReadAll(response.Body)))
+	return must(io.ReadAll(response.Body))
+}
+
+// metric returns the value of a series, without the prefix of its name.
+func (f *fixture) metric(series string) string {
+	f.t.Helper()
+	match := regexp.MustCompile(`(?m)^holdfast_proxy_` + regexp.QuoteMeta(series) + ` (.*)$`).FindSubmatch(f.scrape())
 	if match == nil {
 		f.t.Fatalf("the metrics have no %s", series)
 	}

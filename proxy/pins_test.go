@@ -53,6 +53,11 @@ func TestWhatLeavesNothingDoesNotPin(t *testing.T) {
 		"SELECT bump()", "SET time_zone = REVERSE('00:10+')", "SET NAMES utf8mb4; SET autocommit = 1", "SET @n = 1", "EXECUTE IMMEDIATE 'DO 1'",
 		"SET character_set_server = 'latin1'", "SET collation_server = 'utf8mb4_unicode_ci'", "SET sql_mode = 'ANSI'", "DROP TABLE IF EXISTS x",
 		"SET @@session_track_system_variables = CONCAT(@@session_track_system_variables, ',sql_mode'), NAMES latin1", "/*!80000 SET @@x = 1 */",
+		// The logins of Node's mariadb, and of Connector/J 3.5, use these functions.
+		"SET @@session_track_system_variables = IF(FIND_IN_SET('time_zone', @@session_track_system_variables), '*', " +
+			"CONCAT_WS(',', NULLIF(@@session_track_system_variables, ''), 'time_zone')), NAMES utf8mb4",
+		"SET sql_mode = CONCAT(@@sql_mode, ',STRICT_TRANS_TABLES'), session_track_system_variables = CONCAT('tx_isolation', " +
+			"IF(LOCATE('*', LOWER(REPLACE(@@session_track_system_variables, ' ', ''))) > 0, ',last_gtid', '')), session_track_schema = 1",
 	} {
 		c.do(step)
 		f.doAll(c, "DO 1")
