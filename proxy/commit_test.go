@@ -185,9 +185,9 @@ func TestWhatCannotBeProvenEndsTheSession(t *testing.T) {
 
 func TestWritesOfAFailedCallAreNotTakenForReads(t *testing.T) {
 	f := startProxy(t)
-	f.runAsRoot("CREATE PROCEDURE DB.fails() BEGIN " + increase + "; SIGNAL SQLSTATE '45000'; END")
+	f.runAsRoot("CREATE PROCEDURE DB.gives_up() BEGIN " + increase + "; SIGNAL SQLSTATE '45000'; END")
 	c := f.connect(classic)
-	f.expect("call", c.do("BEGIN")+c.do("CALL fails()"), "1644")
+	f.expect("call", c.do("BEGIN")+c.do("CALL gives_up()"), "1644")
 	f.onCommand("COMMIT", false, cutLink)
 	f.expect("commit", c.do("COMMIT")+" "+f.data(), "1213 0,0")
 }
