@@ -4,6 +4,7 @@ import (
 	"database/sql"
 	"fmt"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -91,6 +92,31 @@ func TestAKillIsHiddenWhileTheNodeSignalsAMove(t *testing.T) {
 	await(t, "the move is over", func() bool { return c.do("DO 1") == "" && f.metric("reconnects_total") == "2" })
 	f.runAsRoot("KILL " + f.serverID(c))
 	f.awaitEnd("after the move", c)
+}
+
+func TestALongQuerySurvivesTwoPlannedMoves(t *testing.T) {
+	f := startProxy(t)
+	c, runs := f.connect(classic), new(atomic.Int32)
+	f.setHook(func(_ *link, toServer bool, chunk []byte) []byte {
+		if toServer && strings.Contains(string(chunk), increase) {
+			if runs.Add(1) <= 2 {
+				return nil // it seems to run
+			}
+		}
+		return chunk
+	})
+	c.send(wire.Query(increase))
+	for move := range int32(2) {
+		await(t, "the update runs", func() bool { return runs.Load() > move })
+		f.signal.Store(new(movesignal.Leaving))
+		reads := f.signalReads.Load()
+		await(t, "the watcher has the signal", func() bool { return f.signalReads.Load() > reads+1 })
+		f.isAway.Store(true)
+		f.signal.Store(nil)
+		f.failOver()
+		f.isAway.Store(false)
+	}
+	f.expect("data", c.readAnswer(mysql.COM_QUERY)+f.data(), "1,0")
 }
 
 // A node of release 0.3 kills the unused sessions of a large pool before it gives the address up, without a signal.

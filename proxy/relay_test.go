@@ -25,6 +25,7 @@ type relay struct {
 	signal      atomic.Pointer[movesignal.Signal] // replaces that signal
 	isAway      atomic.Bool                       // all connections are silent
 	logins      atomic.Int32
+	signalReads atomic.Int32
 
 	mu    sync.Mutex
 	hook  func(l *link, toServer bool, chunk []byte) []byte
@@ -184,6 +185,7 @@ func (r *relay) pass(l *link, toServer bool) bool {
 		if other := r.signal.Load(); other != nil {
 			signal = *other
 		}
+		r.signalReads.Add(1)
 		chunk = bytes.Replace(chunk, variable, []byte("'"+signal+"'"), 1)
 	}
 	r.mu.Lock()

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"holdfast/internal/commitmark"
+	"holdfast/internal/movesignal"
 	"holdfast/proxy/credentials"
 	"holdfast/proxy/metrics"
 	"holdfast/proxy/wire"
@@ -30,6 +31,10 @@ type Config struct {
 // Cluster has all connections to the floating IP.
 type Cluster struct {
 	Config
+	// HasLongCommand makes the watcher read the signal in each ping. A long command can meet two planned moves, and these
+	// must not count as its crashes.
+	HasLongCommand atomic.Bool
+
 	membership atomic.Pointer[string]
 	lastKey    atomic.Int32
 	catalog    catalog
@@ -101,7 +106,10 @@ func (c *Cluster) admit(s *Server, began time.Time) {
 				c.Metrics.Failovers.Add(1)
 				c.endTenure()
 				c.tenure, c.endTenure = context.WithCancel(context.Background())
-				c.turns, e.startedBy = newTurns(), time.Time{}
+				c.turns, e.startedBy, e.leftNode = newTurns(), time.Time{}, ""
+				if e.signal == movesignal.Leaving {
+					e.leftNode = e.node
+				}
 			}
 			e.node, e.signal, e.seenAt, c.greeting = s.Node, s.signal, began, s.Greeting
 		}

@@ -36,6 +36,7 @@ type origin struct {
 type evidence struct {
 	node      string
 	signal    movesignal.Signal
+	leftNode  string    // the last holder, if it has signalled its move
 	seenAt    time.Time // when the newest login or poll that has read them began
 	startedBy time.Time // the server has restarted, and was running by then
 	signAt    time.Time // the last sign of a failure
@@ -46,6 +47,8 @@ type evidence struct {
 // outdates returns the fate of a connection that cannot be open any more, and otherwise Undecided.
 func (e evidence) outdates(o origin) Fate {
 	switch hadSignal := o.signal.IsServing() || o.signal == movesignal.Leaving; {
+	case o.Node != e.node && o.Node == e.leftNode:
+		return Moved
 	case o.Node != e.node, o.loggedInAt.Before(e.startedBy):
 		return Failed
 	case hadSignal && e.signal.IsServing() && e.signal != o.signal:

@@ -22,6 +22,7 @@ func TestJudge(t *testing.T) {
 		"no check yet":                     {serving, evidence{node: "a", signal: serving, checkedAt: at(99)}, 200, Undecided},
 		"the node serves as before":        {serving, evidence{node: "a", signal: serving, checkedAt: at(101), largeAt: at(100)}, 101, Ended},
 		"another node":                     {serving, evidence{node: "b", signal: serving}, 100, Failed},
+		"another node after a signal":      {serving, evidence{node: "b", leftNode: "a", signal: serving}, 100, Moved},
 		"a move begins":                    {serving, evidence{node: "a", signal: movesignal.Leaving}, 100, Moved},
 		"a move has ended on the node":     {serving, evidence{node: "a", signal: other}, 100, Moved},
 		"a login during a move":            {movesignal.Leaving, evidence{node: "a", signal: other}, 100, Moved},

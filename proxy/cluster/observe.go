@@ -11,28 +11,44 @@ import (
 const statusQuery = "SET STATEMENT wsrep_sync_wait=0 FOR SELECT LOWER(variable_name), variable_value, UNIX_TIMESTAMP(), @@wsrep_on " +
 	"FROM information_schema.global_status WHERE variable_name IN ('uptime','threads_connected','wsrep_ready','wsrep_cluster_conf_id') LIMIT 4"
 
-// observe reads the signal and the status of a server. Only the loss of the connection is an error.
-func (w *watcher) observe(s *Server) error {
+// observeSignal reads the signal of a server. Only the loss of the connection is an error.
+func (w *watcher) observeSignal(s *Server) error {
 	began := time.Now()
 	present, err := s.readOrigin()
-	var result Result
-	if err == nil {
-		result, err = s.Exec(statusQuery)
+	if err != nil {
+		return s.unlessAlive(err)
 	}
-	if code := Code(err); err != nil && code != mysql.ER_UNKNOWN_COM_ERROR {
-		if code != 0 {
-			_, err = s.Run([]byte{mysql.COM_PING})
+	w.update(func(e *evidence) {
+		if s.Node == e.node && began.After(e.seenAt) {
+			e.signal, e.seenAt = present.signal, began
 		}
+	})
+	return nil
+}
+
+// unlessAlive returns nil for an error of the server after which the connection still answers.
+func (s *Server) unlessAlive(err error) error {
+	if Code(err) != 0 {
+		_, err = s.Run([]byte{mysql.COM_PING})
+	}
+	return err
+}
+
+// observe is like observeSignal, but also reads the status.
+func (w *watcher) observe(s *Server) error {
+	began := time.Now()
+	if err := w.observeSignal(s); err != nil {
 		return err
+	}
+	result, err := s.Exec(statusQuery)
+	if err != nil && Code(err) != mysql.ER_UNKNOWN_COM_ERROR {
+		return s.unlessAlive(err)
 	}
 	o := parseStatus(result.Rows)
 	o.isOutside = o.isOutside || err != nil
 	w.update(func(e *evidence) {
 		if s.Node != e.node || began.Before(w.observedAt) {
 			return
-		}
-		if present.Node != "" && began.After(e.seenAt) {
-			e.signal, e.seenAt = present.signal, began
 		}
 		if w.observedNode != s.Node {
 			w.observed = observation{}

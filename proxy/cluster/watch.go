@@ -150,10 +150,13 @@ func (w *watcher) pause(waited time.Duration) time.Duration {
 func (w *watcher) ping(r *round, s *Server, observes bool) {
 	_ = s.SetDeadline(time.Now().Add(loginTimeout))
 	var err error
-	if observes {
+	switch {
+	case observes:
 		s.pollRoutines()
 		err = w.observe(s)
-	} else {
+	case w.HasLongCommand.Load():
+		err = w.observeSignal(s)
+	default:
 		_, err = s.Run([]byte{mysql.COM_PING})
 	}
 	if err != nil {

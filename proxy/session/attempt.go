@@ -47,7 +47,7 @@ func (s *Session) attempt(r *request) error {
 	if err != nil {
 		return err
 	}
-	r.isRunning, r.refusal = false, a.err
+	r.isRunning, r.refusal = r.wrapping != unwrapped && a.err == nil, a.err // its commit can crash a server too
 	s.isRowCountStale = s.isRowCountStale && a.isEnded
 	if a.results == 0 && r.First != nil { // no other statement has run, or the semicolons were in the body of this one
 		first := *r.First

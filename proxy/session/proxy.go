@@ -200,14 +200,18 @@ func (p *Proxy) watchClients(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case now := <-ticks:
+			hasLongCommand := false
 			for _, s := range p.list() {
-				if since := s.busySince.Load(); since != 0 && now.Sub(time.Unix(0, since)) > time.Second && s.isClientGone() {
+				since := s.busySince.Load()
+				isLong := since != 0 && now.Sub(time.Unix(0, since)) > time.Second
+				if hasLongCommand = hasLongCommand || isLong; isLong && s.isClientGone() {
 					s.abort()
 				}
 				if pins := s.pins.Load(); pins != nil && pins.reason == "" {
 					p.logPinOfCalls(s.id, pins)
 				}
 			}
+			p.HasLongCommand.Store(hasLongCommand)
 		}
 	}
 }
