@@ -66,7 +66,8 @@ func drivers(t *testing.T) []driver {
 	add("", []string{"node", installed + "/node/scripts/pool.js"}, "mariadb", "mysql2")
 	add("", []string{installed + "/conda/bin/python", driverScripts + "/pool.py"}, "mysqldb")
 	add("", []string{"java", "-cp", strings.Join(jars, ":"), driverScripts + "/Pool.java"}, "mariadb", "mariadb-pool")
-	add(debian, []string{"/usr/bin/php", "/opt/scripts/requests.php"}, "pdo", "pdo-persistent", "mysqli", "mysqli-persistent", "mysqli-compress")
+	add(debian, []string{"/usr/bin/php", "/opt/scripts/requests.php"}, "pdo", "pdo-persistent", "mysqli", "mysqli-persistent",
+		"mysqli-compress")
 	add(debian, []string{"/usr/bin/ruby", "/opt/scripts/pool.rb"}, "mysql2", "activerecord")
 	add(debian, []string{"/usr/bin/perl", "/opt/scripts/cached.pl"}, "mysql", "MariaDB")
 	return all
@@ -136,7 +137,8 @@ func testDriver(t *testing.T, d driver) {
 	f := newFixture(t).start("--listen", address)
 	s := f.startScript(d, address)
 	// The second round gets a connection that the pool has reset.
-	rounds := []string{"after the login", "after the use of the pool", "after a failover between rounds", "after a failover in a transaction"}
+	rounds := []string{"after the login", "after the use of the pool", "after a failover between rounds",
+		"after a failover in a transaction"}
 	for i, when := range rounds {
 		if i == 2 {
 			f.failOver()

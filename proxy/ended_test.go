@@ -44,7 +44,8 @@ func TestWhatTheServerEndsStaysEnded(t *testing.T) {
 			c, sql := connect()
 			c.send(wire.Query("UPDATE counter SET n = 9 + SLEEP(1000)"))
 			await(t, "the update runs", func() bool {
-				return f.read("SELECT COUNT(*) FROM information_schema.processlist WHERE user = '"+f.name+"b' AND state = 'User sleep'") == "1"
+				return f.read("SELECT COUNT(*) FROM information_schema.processlist WHERE user = '"+f.name+
+					"b' AND state = 'User sleep'") == "1"
 			})
 			f.runAsRoot(sql)
 			if problem := c.readAnswer(mysql.COM_QUERY); problem != closed && problem != "1927" || c.do("DO 1") != closed {

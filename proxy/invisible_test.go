@@ -30,7 +30,8 @@ var commonSteps = []string{
 	"SELECT @@autocommit, @@in_transaction, @@sql_mode, @@time_zone, @@collation_connection, DATABASE(), CURRENT_USER(), 'ü'",
 	"SET @a = 5", "SELECT @a", "USE DB", "use: DB", "use: nowhere", "ping: ", "fields: counter",
 	"SELECT 1; UPDATE counter SET n = n + 1; SELECT * FROM counter", "SELECT 1; SELECT nothing; SELECT 2", "CALL results()", "option: 1", "option: 0",
-	"UPDATE counter SET n = n + 1; -- note", "INSERT INTO t (v) VALUES (9) RETURNING v; # note", "COMMIT; /* note */", "SELECT 1; ; -- note", "SELEC 1",
+	"UPDATE counter SET n = n + 1; -- note", "INSERT INTO t (v) VALUES (9) RETURNING v; # note", "COMMIT; /* note */",
+	"SELECT 1; ; -- note", "SELEC 1",
 	"SELECT GET_LOCK('DB', 0)", "SELECT RELEASE_LOCK('DB')", "SELECT @@session_track_system_variables",
 	"LOAD DATA LOCAL INFILE '8\n9\n' INTO TABLE t (v)", "SELECT seq, REPEAT('x', 100) FROM seq_1_to_900", "CREATE TABLE IF NOT EXISTS t (id INT)",
 }
@@ -38,7 +39,8 @@ var commonSteps = []string{
 var rareSteps = []string{
 	"SET session_track_system_variables = 'sql_mode'", "reset: ", "user: b", "user: ", "SELECT @a := 7", "LOCK TABLES counter WRITE", "UNLOCK TABLES", "PREPARE s FROM 'SELECT 1'", "EXECUTE s",
 	"SET session_track_system_variables = CONCAT(@@session_track_system_variables, ',sql_mode'), NAMES latin1", "DROP PREPARE s",
-	"DROP TEMPORARY TABLE scratch", "CREATE TEMPORARY TABLE IF NOT EXISTS scratch (i INT)", "SET SESSION TRANSACTION READ ONLY", "SET SESSION TRANSACTION READ WRITE",
+	"DROP TEMPORARY TABLE scratch", "CREATE TEMPORARY TABLE IF NOT EXISTS scratch (i INT)", "SET SESSION TRANSACTION READ ONLY",
+	"SET SESSION TRANSACTION READ WRITE",
 }
 
 func (f *fixture) createRoutines() {

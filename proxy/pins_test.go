@@ -15,10 +15,12 @@ func (f *fixture) pinned(reason string) string {
 func TestAPinEndsWithItsCause(t *testing.T) {
 	f := startProxy(t)
 	for _, test := range []struct{ pins, keeps, ends, reason string }{
-		{"SELECT GET_LOCK('DB', 0)|DO GET_LOCK('DB', 0)", "DO RELEASE_LOCK('DB')|DO RELEASE_LOCK('other')", "DO RELEASE_LOCK(DATABASE())", "named_lock"},
+		{"SELECT GET_LOCK('DB', 0)|DO GET_LOCK('DB', 0)", "DO RELEASE_LOCK('DB')|DO RELEASE_LOCK('other')",
+			"DO RELEASE_LOCK(DATABASE())", "named_lock"},
 		{"execute: SELECT GET_LOCK(?, 0)", "DO 1", "execute: SELECT RELEASE_LOCK(?)", "named_lock"},
 		{"DO GET_LOCK(DATABASE(), 0)", "DO RELEASE_LOCK('other')", "DO RELEASE_ALL_LOCKS()", "named_lock"},
-		{"CREATE TEMPORARY TABLE a (i INT)|CREATE TEMPORARY TABLE DB.b (i INT)", "DROP TABLE DB.a|INSERT INTO b VALUES (1)", "DROP TEMPORARY TABLE b", "temporary_table"},
+		{"CREATE TEMPORARY TABLE a (i INT)|CREATE TEMPORARY TABLE DB.b (i INT)", "DROP TABLE DB.a|INSERT INTO b VALUES (1)",
+			"DROP TEMPORARY TABLE b", "temporary_table"},
 		{"SET @text = 'SELECT 1'|PREPARE s FROM @text", "EXECUTE s", "DEALLOCATE PREPARE S", "sql_prepare"},
 		{"SELECT @a := 1|SELECT 1 INTO @b", "SET @a = NULL", "SET @b = 0", "user_variable"},
 		{"SET timestamp = 1000", "DO 1", "SET timestamp = DEFAULT", "system_variable"},
@@ -48,11 +50,16 @@ func TestWhatLeavesNothingDoesNotPin(t *testing.T) {
 	f.createRoutines()
 	c := f.connect(modern)
 	for _, step := range []string{
-		"SELEC 1", "XA START", "SELECT @a := FROM", "SET nothing = 1", "SET GLOBAL read_only = 1", "CREATE TEMPORARY TABLE counter SELECT nothing",
-		"CREATE PROCEDURE p() BEGIN SET @a = 1; CREATE TEMPORARY TABLE x (i INT); END", "PREPARE s FROM 'SELECT nothing'", "CALL results()",
-		"SELECT bump()", "SET time_zone = REVERSE('00:10+')", "SET NAMES utf8mb4; SET autocommit = 1", "SET @n = 1", "EXECUTE IMMEDIATE 'DO 1'",
-		"SET character_set_server = 'latin1'", "SET collation_server = 'utf8mb4_unicode_ci'", "SET sql_mode = 'ANSI'", "DROP TABLE IF EXISTS x",
-		"SET @@session_track_system_variables = CONCAT(@@session_track_system_variables, ',sql_mode'), NAMES latin1", "/*!80000 SET @@x = 1 */",
+		"SELEC 1", "XA START", "SELECT @a := FROM", "SET nothing = 1", "SET GLOBAL read_only = 1",
+		"CREATE TEMPORARY TABLE counter SELECT nothing",
+		"CREATE PROCEDURE p() BEGIN SET @a = 1; CREATE TEMPORARY TABLE x (i INT); END", "PREPARE s FROM 'SELECT nothing'",
+		"CALL results()",
+		"SELECT bump()", "SET time_zone = REVERSE('00:10+')", "SET NAMES utf8mb4; SET autocommit = 1", "SET @n = 1",
+		"EXECUTE IMMEDIATE 'DO 1'",
+		"SET character_set_server = 'latin1'", "SET collation_server = 'utf8mb4_unicode_ci'", "SET sql_mode = 'ANSI'",
+		"DROP TABLE IF EXISTS x",
+		"SET @@session_track_system_variables = CONCAT(@@session_track_system_variables, ',sql_mode'), NAMES latin1",
+		"/*!80000 SET @@x = 1 */",
 		// The logins of Node's mariadb, and of Connector/J 3.5, use these functions.
 		"SET @@session_track_system_variables = IF(FIND_IN_SET('time_zone', @@session_track_system_variables), '*', " +
 			"CONCAT_WS(',', NULLIF(@@session_track_system_variables, ''), 'time_zone')), NAMES utf8mb4",
@@ -130,7 +137,8 @@ func TestTheLogNamesThePinWithoutItsValues(t *testing.T) {
 	for range 3 {
 		f.doAll(f.connect(classic), "SELECT @a := 'private' /* private */", "ping: ")
 	}
-	if log := f.log.String(); strings.Count(log, `reason=user_variable statement="SELECT @a := ?"`) != 1 || strings.Contains(log, "private") {
+	if log := f.log.String(); strings.Count(log, `reason=user_variable statement="SELECT @a := ?"`) != 1 || strings.Contains(log,
+		"private") {
 		t.Errorf("the log is:\n%s", log)
 	}
 	c := f.connect(classic)
@@ -141,7 +149,8 @@ func TestTheLogNamesThePinWithoutItsValues(t *testing.T) {
 
 func TestColumnsAreNoFunctions(t *testing.T) {
 	f := startProxy(t)
-	f.runAsRoot("CREATE TABLE DB.runs (id INT PRIMARY KEY, error_count INT, found_rows INT, lastval INT)", "INSERT INTO DB.runs VALUES (1, 0, 0, 0)")
+	f.runAsRoot("CREATE TABLE DB.runs (id INT PRIMARY KEY, error_count INT, found_rows INT, lastval INT)",
+		"INSERT INTO DB.runs VALUES (1, 0, 0, 0)")
 	c := f.connect(classic)
 	f.doAll(c, "BEGIN", "UPDATE runs SET `error_count` = `error_count` + 1, found_rows = lastval")
 	f.failOver()

@@ -51,7 +51,8 @@ func TestTheErrorOfACommitArrivesAfterOneRun(t *testing.T) {
 func TestAnErrorThatLooksLikeAFailoverArrivesAfterOneRun(t *testing.T) {
 	f := startProxy(t)
 	c, runs := f.connect(classic), f.countCommands("fails(")
-	f.runAsRoot("CREATE FUNCTION DB.fails(n INT) RETURNS INT DETERMINISTIC BEGIN SIGNAL SQLSTATE '45000' SET MYSQL_ERRNO = n; RETURN 1; END")
+	f.runAsRoot("CREATE FUNCTION DB.fails(n INT) RETURNS INT DETERMINISTIC BEGIN SIGNAL SQLSTATE '45000' SET MYSQL_ERRNO = n; RETURN " +
+		"1; END")
 	for _, code := range []string{"1047", "1053", "1180", "1927"} {
 		f.expect("the error", c.do("UPDATE counter SET n = fails("+code+")"), code)
 	}
@@ -87,7 +88,8 @@ func TestASessionThatOnlyReadsWritesNothing(t *testing.T) {
 	const poll = "SELECT id FROM counter WHERE n > 0 AND id IN (1, 2) FOR UPDATE SKIP LOCKED"
 	for range 3 {
 		c := f.connect(classic)
-		f.doAll(c, poll, "BEGIN", poll, "COMMIT", "SET autocommit = 0", "SELECT * FROM counter FOR UPDATE", "COMMIT", poll, "COMMIT", "SELECT * FROM t")
+		f.doAll(c, poll, "BEGIN", poll, "COMMIT", "SET autocommit = 0", "SELECT * FROM counter FOR UPDATE", "COMMIT", poll, "COMMIT",
+			"SELECT * FROM t")
 		f.leave(c)
 	}
 	f.expect("calls of the proxy's procedures", fmt.Sprint(calls.Load()), "0")

@@ -132,7 +132,8 @@ func (r *relay) serve(socket net.Conn) {
 		socket.Close()
 		return
 	}
-	l := &link{relay: r, proxy: wire.NewConn(socket), server: wire.NewConn(onward), sockets: [2]net.Conn{socket, onward}, node: r.node.Load()}
+	l := &link{relay: r, proxy: wire.NewConn(socket), server: wire.NewConn(onward), sockets: [2]net.Conn{socket, onward},
+		node: r.node.Load()}
 	defer l.cut()
 	if !r.pass(l, false) || !r.pass(l, true) { // the greeting, and the request for TLS
 		return

@@ -81,7 +81,8 @@ func TestAReplayForcesNoIDThatCouldHitAnotherRow(t *testing.T) {
 
 func TestAReplayRunsAtThePresentTime(t *testing.T) {
 	f := startProxy(t)
-	f.runAsRoot("CREATE TABLE DB.versioned (id INT PRIMARY KEY, a INT, b INT, at TIMESTAMP(6) NULL ON UPDATE NOW(6)) WITH SYSTEM VERSIONING",
+	f.runAsRoot("CREATE TABLE DB.versioned (id INT PRIMARY KEY, a INT, b INT, at TIMESTAMP(6) NULL ON UPDATE NOW(6)) WITH SYSTEM "+
+		"VERSIONING",
 		"INSERT INTO DB.versioned (id, a, b) VALUES (1, 0, 0)")
 	c := f.connect(classic)
 	f.doAll(c, "BEGIN", "UPDATE versioned SET a = 1")

@@ -31,7 +31,8 @@ func (f *fixture) reconnect(use func() *client, logIn func() *client) (c *client
 func TestANewClientGetsNothingOfTheLastOne(t *testing.T) {
 	f := startProxy(t)
 	f.exec(t, "CREATE ROLE "+f.name+"role", "GRANT "+f.name+"role TO "+f.name, "SET DEFAULT ROLE "+f.name+"role FOR "+f.name)
-	const query = "SELECT CURRENT_USER(), CURRENT_ROLE(), DATABASE(), @a, LAST_INSERT_ID(), IS_USED_LOCK(DATABASE()), GROUP_CONCAT(variable_name, " +
+	const query = "SELECT CURRENT_USER(), CURRENT_ROLE(), DATABASE(), @a, LAST_INSERT_ID(), IS_USED_LOCK(DATABASE()), " +
+		"GROUP_CONCAT(variable_name, " +
 		"'=', variable_value ORDER BY 1) FROM information_schema.session_variables WHERE variable_name NOT REGEXP " +
 		"'^(session_track|timestamp|pseudo_thread|rand_seed|gtid_|wsrep_(patch|provider|start)|.*_gtid)' AND variable_name IN " +
 		"(SELECT variable_name FROM information_schema.system_variables WHERE variable_scope <> 'GLOBAL')"
@@ -47,7 +48,8 @@ func TestANewClientGetsNothingOfTheLastOne(t *testing.T) {
 		f.expect("the session", firstDifference(expected, got), "")
 		f.expect("its tables", c.do("SELECT * FROM x")+" "+f.data(), "1146 0,0")
 	}
-	role := f.reconnect(func() *client { return f.connect(classic) }, func() *client { return f.connect(classic) }).do("SELECT CURRENT_ROLE()")
+	role := f.reconnect(func() *client { return f.connect(classic) },
+		func() *client { return f.connect(classic) }).do("SELECT CURRENT_ROLE()")
 	f.expect("the default role", role, f.name+"role")
 	if f.metric("reused_connections_total") == "0" {
 		t.Error("no connection is counted as used again")
@@ -97,7 +99,8 @@ func TestAChangeOfUserKeepsTheConnection(t *testing.T) {
 	f.doAll(c, "BEGIN", increase, "user: b")
 	f.expect("the session", f.doAll(c, "SELECT CURRENT_USER(), @@in_transaction")+" "+f.serverID(c), f.name+"b@%,0 "+id)
 	f.onCommand(f.name+"\x00", false, cutLink)
-	f.expect("through a move", c.changeUser(f.name, password, f.name)+f.doAll(c, increase, "SELECT CURRENT_USER()")+" "+f.data(), f.name+"@% 1,0")
+	f.expect("through a move", c.changeUser(f.name, password, f.name)+f.doAll(c, increase, "SELECT CURRENT_USER()")+" "+f.data(),
+		f.name+"@% 1,0")
 }
 
 func TestAPasswordIsReplacedWithoutARefusedLogin(t *testing.T) {

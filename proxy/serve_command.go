@@ -52,10 +52,12 @@ Changed files are read again within a second. No session ends for that.`,
 	flags.StringVar(&o.cluster, "cluster", "", "The floating IP or its name, as `HOST[:PORT]`.")
 	flags.StringVar(&o.listen, "listen", "127.0.0.1:3306", "Where clients connect: `ADDRESS|PATH`. A port alone means loopback. The path of a socket has a slash.")
 	flags.StringVar(&o.authority, "ca", "", "The `FILE` with the output of holdfast-cluster authority.")
-	flags.StringArrayVar(&o.accounts, "account", nil, "An option `FILE` with user and password in [client]. Repeat it for each account or password.")
+	flags.StringArrayVar(&o.accounts, "account", nil,
+		"An option `FILE` with user and password in [client]. Repeat it for each account or password.")
 	flags.StringVar(&o.metrics, "metrics", "", "Serve /metrics for Prometheus at this `ADDRESS`. A port alone means loopback.")
 	flags.DurationVar(&o.giveUpAfter, "give-up-after", time.Minute, "Clients get an error if no node answers for this `DURATION`.")
-	flags.Int64Var(&o.memory, "max-memory", 1024, "The `MIB` of memory to stay within. Statements that run get half, and replays a quarter.")
+	flags.Int64Var(&o.memory, "max-memory", 1024,
+		"The `MIB` of memory to stay within. Statements that run get half, and replays a quarter.")
 	cli.AddOutput(flags, &o.output, "The format of the log.")
 	return c
 }

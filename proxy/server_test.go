@@ -114,7 +114,8 @@ func (s *testServer) start() error {
 	options = append(options, "--socket="+s.dir+"/socket", "--log-error="+s.dir+"/log", "--bind-address=127.0.0.1", "--port="+port,
 		"--skip-name-resolve", "--ssl-cert="+s.dir+"/server.pem", "--ssl-key="+s.dir+"/server.pem", "--max-allowed-packet=40M",
 		"--binlog-format=ROW", "--innodb-autoinc-lock-mode=2", "--max-connections=400")
-	s.options = append(options, "--wsrep-on", "--wsrep-provider="+provider, "--wsrep-cluster-address=gcomm://", "--wsrep-node-address=127.0.0.1",
+	s.options = append(options, "--wsrep-on", "--wsrep-provider="+provider, "--wsrep-cluster-address=gcomm://",
+		"--wsrep-node-address=127.0.0.1",
 		"--wsrep-mode=STRICT_REPLICATION,DISALLOW_LOCAL_GTID", "--log-bin=binlog",
 		"--wsrep-provider-options=gcache.size=64M;gmcast.listen_addr=tcp://"+freeAddress())
 	s.root = must(sql.Open("mysql", "root@unix("+s.dir+"/socket)/"))

@@ -33,7 +33,8 @@ func TestReleasedState(t *testing.T) {
 			t.Fatalf("%s: %v", file, err)
 		}
 	}
-	if s := leased.Server; leased.PID != 896 || s.State != decide.Primary || s.Name != "db1" || !slices.Equal(s.Members, []string{"db1", "db2"}) {
+	if s := leased.Server; leased.PID != 896 || s.State != decide.Primary || s.Name != "db1" || !slices.Equal(s.Members,
+		[]string{"db1", "db2"}) {
 		t.Errorf("the node with a lease has the process %d, and the server %+v", leased.PID, s)
 	}
 	if m := leased.Memories["vip"]; m.Score != 500 || m.Replaced != "29:3:0:63b7031b-2302-4487-bb42-61403eb15e7d" {
@@ -66,7 +67,8 @@ func TestReleasedHolder(t *testing.T) {
 	decoder := json.NewDecoder(bytes.NewReader(readReleased(t, "1cb452ee/takeover.json")))
 	decoder.DisallowUnknownFields()
 	err := decoder.Decode(&saved)
-	if s := saved.Server; err != nil || saved.PID != 875 || s.State != decide.Primary || len(s.UUIDs) != 3 || saved.Memories["vip"].Score != 1 {
+	if s := saved.Server; err != nil || saved.PID != 875 || s.State != decide.Primary || len(s.UUIDs) != 3 ||
+		saved.Memories["vip"].Score != 1 {
 		t.Errorf("the holder has the state %+v, %v", saved, err)
 	}
 	servers := lease.ReadServers("testdata/released/1cb452ee")

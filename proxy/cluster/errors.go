@@ -27,7 +27,11 @@ func IsConflict(code uint16) bool {
 
 // IsLeaving reports whether an error can come from a node that no longer serves the session.
 func IsLeaving(code uint16) bool {
-	return code == ConnectionKilled || code == mysql.ER_SERVER_SHUTDOWN || code == mysql.ER_UNKNOWN_COM_ERROR || code == mysql.ER_ERROR_DURING_COMMIT
+	switch code {
+	case ConnectionKilled, mysql.ER_SERVER_SHUTDOWN, mysql.ER_UNKNOWN_COM_ERROR, mysql.ER_ERROR_DURING_COMMIT:
+		return true
+	}
+	return false
 }
 
 // ConnectionKilled is MariaDB's own error for the end of a connection.

@@ -19,20 +19,20 @@ func TestJudge(t *testing.T) {
 		now      float64
 		expected Fate
 	}{
-		"no check yet":                     {serving, evidence{node: "a", signal: serving, checkedAt: at(99)}, 200, Undecided},
-		"the node serves as before":        {serving, evidence{node: "a", signal: serving, checkedAt: at(101), largeAt: at(100)}, 101, Ended},
-		"another node":                     {serving, evidence{node: "b", signal: serving}, 100, Failed},
-		"another node after a signal":      {serving, evidence{node: "b", leftNode: "a", signal: serving}, 100, Moved},
-		"a move begins":                    {serving, evidence{node: "a", signal: movesignal.Leaving}, 100, Moved},
-		"a move has ended on the node":     {serving, evidence{node: "a", signal: other}, 100, Moved},
-		"a login during a move":            {movesignal.Leaving, evidence{node: "a", signal: other}, 100, Moved},
-		"the node has been upgraded":       {"", evidence{node: "a", signal: serving, checkedAt: at(101)}, 101, Ended},
-		"a restart":                        {"", evidence{node: "a", startedBy: at(50)}, 100, Failed},
-		"a restart before the login":       {"", evidence{node: "a", startedBy: at(-1), checkedAt: at(101)}, 101, Ended},
-		"the address was silent":           {"", evidence{node: "a", signAt: at(99.5)}, 100, Failed},
-		"the address was silent long ago":  {"", evidence{node: "a", signAt: at(90), checkedAt: at(101)}, 101, Ended},
-		"a large pool without a signal":    {"", evidence{node: "a", checkedAt: at(101), largeAt: at(99)}, 105, Undecided},
-		"no move follows for a large pool": {"", evidence{node: "a", checkedAt: at(101), largeAt: at(107)}, 108, Ended},
+		"no check yet":             {serving, evidence{node: "a", signal: serving, checkedAt: at(99)}, 200, Undecided},
+		"the same node":            {serving, evidence{node: "a", signal: serving, checkedAt: at(101), largeAt: at(100)}, 101, Ended},
+		"another node":             {serving, evidence{node: "b", signal: serving}, 100, Failed},
+		"a signal, another node":   {serving, evidence{node: "b", leftNode: "a", signal: serving}, 100, Moved},
+		"a move begins":            {serving, evidence{node: "a", signal: movesignal.Leaving}, 100, Moved},
+		"a move has ended":         {serving, evidence{node: "a", signal: other}, 100, Moved},
+		"a login during a move":    {movesignal.Leaving, evidence{node: "a", signal: other}, 100, Moved},
+		"an upgrade of the node":   {"", evidence{node: "a", signal: serving, checkedAt: at(101)}, 101, Ended},
+		"a restart":                {"", evidence{node: "a", startedBy: at(50)}, 100, Failed},
+		"an earlier restart":       {"", evidence{node: "a", startedBy: at(-1), checkedAt: at(101)}, 101, Ended},
+		"the address was silent":   {"", evidence{node: "a", signAt: at(99.5)}, 100, Failed},
+		"a silence long ago":       {"", evidence{node: "a", signAt: at(90), checkedAt: at(101)}, 101, Ended},
+		"a large pool, no signal":  {"", evidence{node: "a", checkedAt: at(101), largeAt: at(99)}, 105, Undecided},
+		"no move for a large pool": {"", evidence{node: "a", checkedAt: at(101), largeAt: at(107)}, 108, Ended},
 	} {
 		if got := test.judge(origin{Node: "a", signal: test.signal, loggedInAt: at(0)}, at(100), at(test.now)); got != test.expected {
 			t.Errorf("%s: got the fate %d, expected %d", name, got, test.expected)
@@ -55,7 +55,8 @@ func TestWhichObservationsAreSignsOfAFailure(t *testing.T) {
 	} {
 		e := evidence{signal: test.signal, checkedAt: now}
 		e.note(last, test.observation, now)
-		if got := e.judge(origin{signal: test.signal, loggedInAt: now.Add(-time.Hour)}, now.Add(-time.Millisecond), now); got != test.expected {
+		lost := origin{signal: test.signal, loggedInAt: now.Add(-time.Hour)}
+		if got := e.judge(lost, now.Add(-time.Millisecond), now); got != test.expected {
 			t.Errorf("%s: got the fate %d, expected %d", name, got, test.expected)
 		}
 	}

@@ -49,7 +49,8 @@ func dialer() *net.Dialer {
 }
 
 // originQuery reads the name of the node and its signal. A new holder can make its sessions wait until it has caught up.
-const originQuery = "SET STATEMENT wsrep_sync_wait=0 FOR SELECT CAST(CONCAT(@@wsrep_node_name, ' (', @@hostname, ':', @@port, ')') AS BINARY)," +
+const originQuery = "SET STATEMENT wsrep_sync_wait=0 FOR SELECT " +
+	"CAST(CONCAT(@@wsrep_node_name, ' (', @@hostname, ':', @@port, ')') AS BINARY)," +
 	"CAST(@@" + movesignal.Variable + " AS BINARY) LIMIT 1"
 
 // logIn logs in on an open socket, and reads its origin. The connection keeps the deadline. After an error, it is closed.

@@ -9,7 +9,8 @@ import (
 )
 
 const statusQuery = "SET STATEMENT wsrep_sync_wait=0 FOR SELECT LOWER(variable_name), variable_value, UNIX_TIMESTAMP(), @@wsrep_on " +
-	"FROM information_schema.global_status WHERE variable_name IN ('uptime','threads_connected','wsrep_ready','wsrep_cluster_conf_id') LIMIT 4"
+	"FROM information_schema.global_status " +
+	"WHERE variable_name IN ('uptime','threads_connected','wsrep_ready','wsrep_cluster_conf_id') LIMIT 4"
 
 // observeSignal reads the signal of a server. Only the loss of the connection is an error.
 func (w *watcher) observeSignal(s *Server) error {

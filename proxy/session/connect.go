@@ -36,7 +36,8 @@ func defaults() []string {
 //nolint:gochecknoglobals // constant, and each login sends them
 var setUpCommands = [][]byte{
 	wire.Query("SET STATEMENT wsrep_sync_wait=0 FOR SELECT " + trackingQuery + ",CAST(DATABASE() AS BINARY)," +
-		"CAST(CONCAT_WS(' ',CURRENT_USER(),CURRENT_ROLE()) AS BINARY),@@max_allowed_packet,LENGTH(@@init_connect)>0,@@max_user_connections=0," +
+		"CAST(CONCAT_WS(' ',CURRENT_USER(),CURRENT_ROLE()) AS BINARY),@@max_allowed_packet," +
+		"LENGTH(@@init_connect)>0,@@max_user_connections=0," +
 		"@@wsrep_on AND @@wsrep_mode NOT REGEXP 'REPLICATE_(MYISAM|ARIA)'," +
 		"@@completion_type='NO_CHAIN',CAST(@@" + strings.Join(defaults(), " AS BINARY),CAST(@@") + " AS BINARY) LIMIT 1"),
 	wire.Query("SET " + trackAll),
@@ -55,9 +56,11 @@ func (s *Session) setUp() (state, facts, error) {
 		return state{}, facts{}, wire.ErrMalformed
 	}
 	row := all[trackingColumns:]
-	f := facts{identity: row[1], hasInitConnect: row[3] == "1", isReusable: row[3] != "1" && row[4] == "1", replicatesOnlyInnoDB: row[5] == "1"}
+	f := facts{identity: row[1], hasInitConnect: row[3] == "1", replicatesOnlyInnoDB: row[5] == "1"}
+	f.isReusable = !f.hasInitConnect && row[4] == "1"
 	f.maxPacket, _ = strconv.Atoi(row[2])
-	st := state{settings: &settings{database: row[0], variables: map[string]string{"autocommit": "0"}}, tracking: tracking{}.with(nil, all)}
+	st := state{settings: &settings{database: row[0], variables: map[string]string{"autocommit": "0"}}}
+	st.tracking = tracking{}.with(nil, all)
 	for i, name := range defaults() {
 		st.variables[name] = all[columns+i]
 	}
@@ -188,8 +191,9 @@ func spoils(st *state, r *request, now time.Time) bool {
 
 // release gives up the connection to the server between two commands.
 func (s *Session) release() {
-	isFree := s.proxy.detach(s) && !s.isSpoiled && s.state.pin == "" && time.Since(s.openedAt) < shortSession
-	if isFree && s.facts.isReusable && !s.server.IsLost() {
+	isFree := s.proxy.detach(s)
+	isClean := !s.isSpoiled && s.state.pin == "" && time.Since(s.openedAt) < shortSession
+	if isFree && isClean && s.facts.isReusable && !s.server.IsLost() {
 		s.server.Spare(s.login)
 	} else {
 		s.server.Quit()

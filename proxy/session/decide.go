@@ -167,7 +167,8 @@ func addVariables(s *statement.Statement) {
 	for _, name := range s.Variables {
 		if isUnknownVariable(name) {
 			isDefault := slices.Contains(s.Defaults, name) && len(s.Variables) == len(s.Defaults)
-			s.Effects = append(s.Effects, statement.Effect{Holding: statement.Holding{Class: statement.SystemVariable, Name: name}, Releases: isDefault})
+			variable := statement.Holding{Class: statement.SystemVariable, Name: name}
+			s.Effects = append(s.Effects, statement.Effect{Holding: variable, Releases: isDefault})
 		}
 	}
 	if slices.ContainsFunc(s.Overrides, isTracking) {
@@ -196,7 +197,8 @@ func mayCommit(s *statement.Statement) bool {
 
 // commitsWithoutMark reports whether a request may have tried a commit that no fence can resolve. st is the state before it.
 func commitsWithoutMark(st *state, r *request) bool {
-	return st.obstacle() != "" || r.Kind == statement.Once || r.isUnmarked || r.Kind == statement.Read && st.isAlone() && r.wrapping == unwrapped
+	mayHideWrite := r.Kind == statement.Read && st.isAlone() && r.wrapping == unwrapped
+	return st.obstacle() != "" || r.Kind == statement.Once || r.isUnmarked || mayHideWrite
 }
 
 // wrapping is a transaction of the proxy around a statement with autocommit.

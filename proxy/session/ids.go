@@ -24,7 +24,8 @@ type insertIDs struct {
 }
 
 func mayChangeInsertID(r *request, a *answer) bool {
-	return r.Has(statement.Inserts) && (a.InsertID != 0 || a.rows > 0 || a.err != nil) || r.Has(statement.SetsInsertID) || r.Kind == statement.Once
+	return r.Has(statement.Inserts) && (a.InsertID != 0 || a.rows > 0 || a.err != nil) ||
+		r.Has(statement.SetsInsertID) || r.Kind == statement.Once
 }
 
 // readInsertIDs asks the server, because the ID of an OK packet can also be a given one, and a result set has none.

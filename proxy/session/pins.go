@@ -22,7 +22,9 @@ type pins struct {
 
 // pinReasons are the reasons that a state can have.
 func pinReasons() []reason {
-	return []reason{unknownStatement, unknownVariable, userVariable, changedState, namedLock, lockedTables, temporaryTable, sqlPrepare, snapshot}
+	return []reason{
+		unknownStatement, unknownVariable, userVariable, changedState, namedLock, lockedTables, temporaryTable, sqlPrepare, snapshot,
+	}
 }
 
 // publishPins shows what a request has changed, so that an operator sees a pin before a failover does.

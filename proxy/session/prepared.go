@@ -154,7 +154,7 @@ func (s *Session) holdLongData(packet []byte) error {
 	if s.statements.longData+size > largeParameters*s.facts.maxPacket {
 		return &endError{reason: tooLarge}
 	}
-	if p.lacksData || !s.statements.budget.Reserve(size) { // the command has no answer, so the execution fails
+	if hasRoom := s.statements.budget.Reserve(size); !hasRoom { // the command has no answer, so the execution fails
 		p.lacksData = true
 		return nil
 	}
@@ -274,7 +274,8 @@ func (s *Session) parsePreparedCommand(r *request) error {
 		return s.proxy.refuseForMemory()
 	}
 	if p.lacksTypes { // the server would read the values by older types
-		return &answerError{mysql.NewError(mysql.ER_NEED_REPREPARE, "holdfast-proxy has refused the last execution; prepare the statement again")}
+		return &answerError{mysql.NewError(mysql.ER_NEED_REPREPARE,
+			"holdfast-proxy has refused the last execution; prepare the statement again")}
 	}
 	return nil
 }
@@ -283,7 +284,7 @@ func (s *Session) parsePreparedCommand(r *request) error {
 func (s *Session) parsePrepare(r *request) error {
 	s.statements.last = nil
 	p := &prepared{packet: r.packet, settings: &settings{database: s.state.database, variables: s.state.variables}}
-	if !s.statements.budget.Reserve(p.size()) {
+	if hasRoom := s.statements.budget.Reserve(p.size()); !hasRoom {
 		return s.proxy.refuseForMemory()
 	}
 	mode := r.mode

@@ -37,7 +37,8 @@ func (s *Session) protect(r *request) error {
 		}
 	}
 	s.isWriter = s.isWriter || needsMark
-	if isBusy := st.inTransaction() || st.nextTransaction != "" || r.Has(diagnostics); needsMark || s.isWriter && r.isStatement && !isBusy {
+	isBusy := st.inTransaction() || st.nextTransaction != "" || r.Has(diagnostics)
+	if needsMark || s.isWriter && r.isStatement && !isBusy {
 		if err := s.renewMark(r.began, isBusy); err != nil {
 			return err
 		}
@@ -98,9 +99,11 @@ func (s *Session) setMark(begins bool) (bool, error) {
 		return false, nil
 	}
 	s.mark.isUsed = true
-	commands := [][]byte{wire.Query(s.mark.Set(begins))}
+	set := s.mark.Set(begins)
+	commands := [][]byte{wire.Query(set)}
 	if s.mark.isNewer { // with snapshot isolation, writing such a row would abort the transaction
-		commands = [][]byte{wire.Query("/*M!101108 SET STATEMENT innodb_snapshot_isolation=OFF FOR */ " + s.mark.Set(begins)), wire.Query(collectReports)}
+		const prefix = "/*M!101108 SET STATEMENT innodb_snapshot_isolation=OFF FOR */ "
+		commands = [][]byte{wire.Query(prefix + set), wire.Query(collectReports)}
 	}
 	result, err := s.runOwn(commands...)
 	switch {

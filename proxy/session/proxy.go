@@ -68,11 +68,13 @@ func NewProxy(nodes *cluster.Cluster, memory int64) (*Proxy, error) {
 		packets:     wire.NewBudget(memory / 2),
 		largeLogins: make(chan struct{}, maxLargeLogins),
 		Cluster:     nodes,
-		tls:         &tls.Config{Certificates: []tls.Certificate{certificate}, SessionTicketsDisabled: true, DynamicRecordSizingDisabled: true},
-		marks:       markPool{byUser: map[string][]mark{}},
-		sessions:    map[uint32]*Session{},
-		readIDs:     map[*Session]map[uint32]bool{},
-		lastID:      firstID + rand.Uint32N(lastID-firstID), //nolint:gosec // only unlike the IDs before a restart
+		tls: &tls.Config{
+			Certificates: []tls.Certificate{certificate}, SessionTicketsDisabled: true, DynamicRecordSizingDisabled: true,
+		},
+		marks:    markPool{byUser: map[string][]mark{}},
+		sessions: map[uint32]*Session{},
+		readIDs:  map[*Session]map[uint32]bool{},
+		lastID:   firstID + rand.Uint32N(lastID-firstID), //nolint:gosec // only unlike the IDs before a restart
 	}
 	nodes.Metrics.Pinned = p.countPins
 	return p, nil

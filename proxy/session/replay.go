@@ -58,8 +58,8 @@ func (s *Session) restore(r *request) error {
 	return err
 }
 
-// replay runs the entries again, at the present time and without a mark. It returns the settings that the connection then has, and errDiffers if
-// the transaction must be rolled back.
+// replay runs the entries again, at the present time and without a mark. It returns the settings that the connection then has,
+// and errDiffers if the transaction must be rolled back.
 func (s *Session) replay() (*settings, error) {
 	present, entries := &settings{}, s.transaction.entries
 	if len(entries) == 0 && s.state.isAutocommit() {
@@ -101,7 +101,8 @@ func (s *Session) replayEntry(e *entry, present *settings) error {
 	r := &request{Statement: e.Statement, command: e.packet[0], packet: e.packet, prepared: e.prepared, longData: e.longData}
 	if e.forcesID && e.ids.increment != 0 {
 		// Galera resets these variables at the beginning of each statement.
-		prefix := fmt.Appendf(nil, "SET STATEMENT auto_increment_increment=%d,auto_increment_offset=%d FOR ", e.ids.increment, e.ids.offset)
+		prefix := fmt.Appendf(nil, "SET STATEMENT auto_increment_increment=%d,auto_increment_offset=%d FOR ",
+			e.ids.increment, e.ids.offset)
 		if p := e.prepared; p == nil {
 			r.packet = slices.Concat(e.packet[:1], prefix, e.packet[1:])
 		} else {

@@ -59,7 +59,8 @@ func (t tracking) filter(changes []wire.Change) []wire.Change {
 		switch change.Type {
 		case mysql.SESSION_TRACK_SYSTEM_VARIABLES:
 			for name := range strings.SplitSeq(t.variables, ",") {
-				isAsked = isAsked || name == "*" || name == change.Name || strings.HasPrefix(name, "t") && canonicalName(name) == canonicalName(change.Name)
+				isAsked = isAsked || name == "*" || name == change.Name ||
+					strings.HasPrefix(name, "t") && canonicalName(name) == canonicalName(change.Name)
 			}
 		case mysql.SESSION_TRACK_SCHEMA:
 			isAsked = t.schema

@@ -101,7 +101,8 @@ func (s *Session) record(r *request, a *answer, ids insertIDs, next *state) {
 		code = a.err.Code
 	}
 	switch {
-	case r.Kind == statement.Once, s.state.obstacle() != "", next.obstacle() != "", cluster.IsConflict(code): // the server may be in another transaction now
+	case r.Kind == statement.Once, s.state.obstacle() != "", next.obstacle() != "", cluster.IsConflict(code):
+		// The server may be in another transaction now.
 		t.mark = 0
 		s.dropEntries(notReplayable)
 	case r.command == mysql.COM_STMT_FETCH, r.Kind == statement.Write && r.Has(statement.ReadsFoundRows|statement.ReadsSequence|statement.ReadsWarnings):
@@ -131,7 +132,11 @@ func (s *Session) addEntry(r *request, a *answer, ids insertIDs) {
 	if n := len(t.entries); n > 0 && t.entries[n-1].before.settings != s.state.settings {
 		size += s.state.size()
 	}
-	if t.size+size > maxTransaction || !s.proxy.kept.Reserve(size) {
+	if t.size+size > maxTransaction {
+		s.dropEntries(oversized)
+		return
+	}
+	if hasRoom := s.proxy.kept.Reserve(size); !hasRoom {
 		s.dropEntries(oversized)
 		return
 	}

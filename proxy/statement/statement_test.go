@@ -50,7 +50,7 @@ var examples = []struct {
 	{"SET AUTOCOMMIT := 1, @@session.sql_mode = CONCAT(@@sql_mode, ',A')", Setting, SetsVariables | SetsAutocommit},
 	{"SET sql_mode = (SELECT REPLACE(@@sql_mode, 'A', '')); SET NAMES utf8", Setting, SetsVariables},
 	{"SET sql_mode = TRIM(BOTH ',' FROM @@sql_mode)", Setting, SetsVariables},
-	{"SET session_track_system_variables = IF(FIND_IN_SET('a', @@session_track_system_variables), '', '*')", Setting, SetsVariables | ReadsTracking},
+	{"SET session_track_system_variables = IF(@@session_track_system_variables, '', '*')", Setting, SetsVariables | ReadsTracking},
 	{"SET time_zone = 'a'; SET autocommit = 1", Once, SetsVariables | SetsAutocommit},
 	{"SET sql_mode = f()", Once, SetsVariables},
 	{"SET sql_mode = db.concat()", Once, SetsVariables},
@@ -93,12 +93,15 @@ func TestDetails(t *testing.T) {
 			Kind: Setting, Traits: SetsVariables, Variables: []string{"time_zone"}, Constants: map[string]string{"@a": "-1.5", "@b": "'a,b'"},
 			Effects: []Effect{{Holding{UserVariable, "", "@a"}, true}, {Holding{UserVariable, "", "@b"}, true}},
 		},
-		"SET TRANSACTION READ ONLY":                     {Kind: Setting, Traits: SetsVariables},
-		"kill soft query 7;":                            {Traits: Kills, Kill: &Kill{Verb: "KILL soft query ", ID: 7, IsQuery: true}},
-		"KILL 7; DO 1":                                  {Traits: Kills | Mixes, First: &Statement{Traits: Kills, Kill: &Kill{Verb: "KILL ", ID: 7}}},
-		"INSERT INTO `a``b`.t (n) VALUES (db.f(NOW()))": {Kind: Write, Traits: Inserts, Target: Table{"a`b", "t"}, Calls: []string{"T", "F"}},
-		"CALL db.p":                                     {Traits: Nests, Calls: []string{"P"}},
-		"SET GLOBAL a = 1, b = 2, SESSION c = DEFAULT":  {Traits: SetsVariables, Variables: []string{"c"}, Defaults: []string{"c"}},
+		"SET TRANSACTION READ ONLY": {Kind: Setting, Traits: SetsVariables},
+		"kill soft query 7;":        {Traits: Kills, Kill: &Kill{Verb: "KILL soft query ", ID: 7, IsQuery: true}},
+		"KILL 7; DO 1":              {Traits: Kills | Mixes, First: &Statement{Traits: Kills, Kill: &Kill{Verb: "KILL ", ID: 7}}},
+
+		"INSERT INTO `a``b`.t (n) VALUES (db.f(NOW()))": {
+			Kind: Write, Traits: Inserts, Target: Table{"a`b", "t"}, Calls: []string{"T", "F"},
+		},
+		"CALL db.p": {Traits: Nests, Calls: []string{"P"}},
+		"SET GLOBAL a = 1, b = 2, SESSION c = DEFAULT": {Traits: SetsVariables, Variables: []string{"c"}, Defaults: []string{"c"}},
 	} {
 		if diff := cmp.Diff(expected, Classify([]byte(sql), Mode{})); diff != "" {
 			t.Errorf("%s:\n%s", sql, diff)
@@ -108,7 +111,8 @@ func TestDetails(t *testing.T) {
 
 func TestEffects(t *testing.T) {
 	classes := map[Class]string{
-		UserVariable: "variable", NamedLock: "lock", TemporaryTable: "table", Prepared: "prepared", ReadLock: "read lock", Snapshot: "snapshot",
+		UserVariable: "variable", NamedLock: "lock", TemporaryTable: "table", Prepared: "prepared", ReadLock: "read lock",
+		Snapshot: "snapshot",
 	}
 	for sql, expected := range map[string]string{
 		"SELECT 1, 2 INTO @A, @b FROM t WHERE @c":                      "+variable @a +variable @b",

@@ -75,9 +75,11 @@ func testProxyBench(t *testing.T) {
 	}
 	table := "| | measured | goal |\n|---|---|---|\n" +
 		fmt.Sprintf("| point reads, against HAProxy in TCP mode with TLS | %s | 0.9 or more |\n", ratio(reads[0], reads[1])) +
-		fmt.Sprintf("| read-write transactions, against a direct connection with TLS | %s | 0.9 or more |\n", ratio(writes[0], writes[1])) +
+		fmt.Sprintf("| read-write transactions, against a direct connection with TLS | %s | 0.9 or more |\n", ratio(writes[0],
+			writes[1])) +
 		fmt.Sprintf("| the same, against one without TLS | %s | |\n", ratio(writes[0], writes[2])) +
-		fmt.Sprintf("| upserts with autocommit, against a direct connection with TLS | %s | 0.9 or more |\n", ratio(upserts[0], upserts[1])) +
+		fmt.Sprintf("| upserts with autocommit, against a direct connection with TLS | %s | 0.9 or more |\n", ratio(upserts[0],
+			upserts[1])) +
 		fmt.Sprintf("| connect, read, close, against a direct connection with TLS | %s | 4 or more |\n", ratio(connects[0], connects[1])) +
 		fmt.Sprintf("| the same, against one without TLS | %s | |\n", ratio(connects[0], connects[2])) +
 		fmt.Sprintf("| longest wait: server killed | %s s | 0.45 s |\n", strings.Join(kills, ", ")) +

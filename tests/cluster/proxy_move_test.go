@@ -72,7 +72,8 @@ func testMovesAndKills(t *testing.T, f *fixture) {
 			t.Errorf("the other sessions had the IDs %v, and now have %v", before, after)
 		}
 	})
-	for _, s := range []step{{"planned move", moveToOtherNode}, {"restart of the floating IP", restartFloatingIP}, {"restart of the server", restartHolder}} {
+	for _, s := range []step{{"planned move", moveToOtherNode}, {"restart of the floating IP", restartFloatingIP},
+		{"restart of the server", restartHolder}} {
 		t.Run(s.name, func(t *testing.T) {
 			f.waitSuccessor(t, vip)
 			time.Sleep(idleTime)
@@ -208,7 +209,8 @@ func (f *fixture) checkKills(t *testing.T, socket string) {
 			t.Errorf("the connection of the killed idle %s has not ended: %v", name, err)
 		}
 	}
-	const rows = "SET TRANSACTION ISOLATION LEVEL READ UNCOMMITTED; SELECT id FROM app_killed.t; SELECT info" + ofClient + " AND info IS NOT NULL"
+	const rows = "SET TRANSACTION ISOLATION LEVEL READ UNCOMMITTED; SELECT id FROM app_killed.t; SELECT info" + ofClient + " AND info " +
+		"IS NOT NULL"
 	if left := f.runSQL(t, holder, rows); left != "" {
 		t.Errorf("killed sessions have left these rows and statements: %q", left)
 	}

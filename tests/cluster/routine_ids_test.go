@@ -14,7 +14,8 @@ import (
 
 func idCases() []routineCase {
 	return []routineCase{
-		{name: "generated-ids", expected: "old and new sessions keep the step of AUTO_INCREMENT when a node is lost", run: testGeneratedIDs},
+		{name: "generated-ids", expected: "old and new sessions keep the step of AUTO_INCREMENT when a node is lost",
+			run: testGeneratedIDs},
 	}
 }
 

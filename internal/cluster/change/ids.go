@@ -18,7 +18,8 @@ func applyIDs() step.Plan {
 		}
 		ids := plan.RunningIDs(o, server.IDs)
 		// The control is last: when it ends, the server returns to the values that were set before.
-		statement := fmt.Sprintf("SET GLOBAL %s=%d, GLOBAL %s=%d, GLOBAL %s=OFF", state.IDStep, ids.Step, state.IDOffset, ids.Offset, state.IDControl)
+		statement := fmt.Sprintf("SET GLOBAL %s=%d, GLOBAL %s=%d, GLOBAL %s=OFF", state.IDStep, ids.Step, state.IDOffset, ids.Offset,
+			state.IDControl)
 		return step.If(ids != server.IDs, step.Change("new sessions get "+ids.String(), o.Statement(statement)...))
 	})
 }

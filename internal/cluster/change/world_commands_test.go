@@ -55,7 +55,8 @@ func (m *machine) execute(c state.Command) state.Result {
 		if mode, found := strings.CutPrefix(last, "--execute=SET GLOBAL wsrep_mode="); found {
 			m.server.mode = strings.Trim(mode, "'")
 		}
-		const setIDs = "--execute=SET GLOBAL auto_increment_increment=%d, GLOBAL auto_increment_offset=%d, GLOBAL wsrep_auto_increment_control=OFF"
+		const setIDs = "--execute=SET GLOBAL auto_increment_increment=%d, GLOBAL auto_increment_offset=%d, GLOBAL " +
+			"wsrep_auto_increment_control=OFF"
 		if ids := (state.IDs{}); strings.Contains(last, "SET GLOBAL auto_increment") {
 			if _, err := fmt.Sscanf(last, setIDs, &ids.Step, &ids.Offset); err != nil {
 				return failure(err.Error())

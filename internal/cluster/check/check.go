@@ -110,7 +110,8 @@ func AfterSetup(s config.Settings, o *state.Observation) []Finding {
 	findings := run(s, o, func(subject string) bool { return subject != "updates" })
 	later := []string{PendingRestart(o), pendingOptions(s, o)}
 	for i, f := range findings {
-		if f.Level == Wrong && (strings.HasSuffix(f.Text, applyOptions) || f.Subject == "ids" || f.Subject == "backup" && s.Backup.Store == "") {
+		if f.Level == Wrong && (strings.HasSuffix(f.Text, applyOptions) || f.Subject == "ids" || f.Subject == "backup" &&
+			s.Backup.Store == "") {
 			findings[i].Level = Warning
 		}
 	}

@@ -97,7 +97,8 @@ func TestHealthyNode(t *testing.T) {
 		}
 	}
 	const want = "settings packages address interface cluster server node network fencing encryption secrets clock updates " +
-		"service takeover votes transfer fencing settings nodes agents writes data rows disk gtids tables events tls gcache memory logs zones backup metrics ids"
+		"service takeover votes transfer fencing settings nodes agents writes data rows disk gtids tables events tls gcache memory " +
+		"logs zones backup metrics ids"
 	if got := strings.Join(slices.Compact(subjects), " "); got != want {
 		t.Errorf("checked %s\nwant %s", got, want)
 	}

@@ -25,7 +25,8 @@ func (c *checker) checkIDs() {
 	}
 	remedy := "run: holdfast-cluster migrate"
 	operator := c.o.OperatorOptions()
-	names := slices.DeleteFunc([]string{state.IDControl, state.IDStep, state.IDOffset}, func(name string) bool { return !operator.Has(name) })
+	names := slices.DeleteFunc([]string{state.IDControl, state.IDStep, state.IDOffset},
+		func(name string) bool { return !operator.Has(name) })
 	if len(names) > 0 {
 		remedy = "remove " + strings.Join(names, ", ") + " from your own option files, and " + remedy
 	}

@@ -16,7 +16,8 @@ var idLine = regexp.MustCompile(`(?m)^(` + state.IDControl + `|` + state.IDStep 
 // HasOperatorIDs reports whether a file of the operator has fixed the generated IDs, for example to count in steps of 1.
 func HasOperatorIDs(o *state.Observation) bool {
 	operator := o.OperatorOptions()
-	return options.IsOff(operator.Get(state.IDControl)) || operator.Has("skip_"+state.IDControl) || operator.Has("disable_"+state.IDControl)
+	return options.IsOff(operator.Get(state.IDControl)) || operator.Has("skip_"+state.IDControl) ||
+		operator.Has("disable_"+state.IDControl)
 }
 
 // withIDs fills in the generated IDs of the template. They follow from NODES alone, so a machine that replaces a lost one

@@ -174,7 +174,8 @@ func (j *judge) checkWrite(tx *transaction, w *write) {
 	if p := w.parent; p != nil {
 		child, parent := j.rows[key{w.table, w.names[0]}], j.rows[key{p.table, p.names[0]}]
 		if child.parent != parent.id {
-			j.report("wrong parent", fmt.Sprintf("%s has the parent %d, but %s is %d", child.name, child.parent, p.names[0], parent.id), tx)
+			j.report("wrong parent", fmt.Sprintf("%s has the parent %d, but %s is %d", child.name, child.parent, p.names[0],
+				parent.id), tx)
 		}
 	}
 }
