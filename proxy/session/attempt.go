@@ -88,6 +88,9 @@ func (s *Session) getReady(r *request) error {
 			return err
 		}
 	}
+	if err := s.guardDDL(r); err != nil {
+		return err
+	}
 	if err := s.protect(r); err != nil {
 		return err
 	}

@@ -231,7 +231,9 @@ func (s *Session) prepareAgain(p *prepared, present *settings) error {
 // send writes a request to the server.
 func (s *Session) send(r *request) error {
 	packet := r.packet
-	if p := r.prepared; p != nil {
+	if r.instead != nil {
+		packet = r.instead
+	} else if p := r.prepared; p != nil {
 		for _, data := range r.longData {
 			binary.LittleEndian.PutUint32(data[1:], p.serverID)
 			s.server.AddCommand(data)

@@ -62,6 +62,7 @@ type request struct {
 	packet      []byte
 	asSent      []byte         // an execution before the types were added
 	mode        statement.Mode // before it
+	instead     []byte         // the query that is sent instead of DDL, on this connection
 	isStatement bool
 	isAlone     bool      // for the client, it is a transaction of its own
 	prepared    *prepared // that it uses

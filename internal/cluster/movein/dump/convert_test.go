@@ -52,6 +52,10 @@ func TestStatements(t *testing.T) {
 		"MERGE":           {"CREATE TABLE t (a INT) ENGINE=MRG_MyISAM UNION=(u);", ""},
 		"sequence":        {"CREATE SEQUENCE s increment by 1 cache 1000 nocycle ENGINE=Aria;", "CREATE SEQUENCE s increment by 1 nocache nocycle ENGINE=InnoDB;"},
 		"Galera sequence": {"CREATE SEQUENCE s increment by 0 cache 1000 ENGINE=InnoDB; DO SETVAL(s, 5, 0);", "CREATE SEQUENCE s increment by 0 cache 1000 ENGINE=InnoDB;DO SETVAL(s, 5, 0);"},
+		"settings for the other nodes": {
+			"SET time_zone='+00:00';CREATE TABLE t (a TIMESTAMP DEFAULT '2020-01-01');",
+			"SET time_zone='+00:00';SET STATEMENT time_zone = '+00:00' FOR CREATE TABLE t (a TIMESTAMP DEFAULT '2020-01-01');",
+		},
 		"keys":            {"/*!40000 ALTER TABLE `t` DISABLE KEYS */;", ""},
 		"transactions":    {"SET @OLD=@@AUTOCOMMIT, @@AUTOCOMMIT=0; set autocommit=0; START TRANSACTION; commit;", "SET @OLD=@@AUTOCOMMIT;"},
 		"binary log":      {"/*!40101 SET @@SESSION.SQL_LOG_BIN= 0, wsrep_on=0, time_zone='+00:00', unique_checks=0 */;", "/*!40101 SET time_zone='+00:00' */;"},

@@ -89,6 +89,7 @@ func (f *filter) convert(t *text) (converted, error) {
 		if err := f.convertCollations(s); err != nil {
 			return converted{}, err
 		}
+		s[0].Before += f.script.Prefix(s)
 	}
 	return c, f.checkEncoding(t)
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"holdfast/internal/ddl"
 	"holdfast/internal/sqltext"
 )
 
@@ -19,6 +20,7 @@ type session struct {
 	hasCharset     bool              // the file has named its character set
 	hasTimeZone    bool
 	insertsHistory bool // system_versioning_insert_history
+	script         ddl.Script
 }
 
 // decideSet removes the assignments that would bypass replication or change the server.
@@ -52,6 +54,7 @@ func (f *filter) decideSet(s sqltext.Tokens) (verdict, error) {
 
 // assign follows an assignment that decides how the later statements are read.
 func (f *filter) assign(a sqltext.Tokens) error {
+	f.script.Assign(a)
 	switch value := a.At(a.Skip(1, "SET", ":", "=")).Value(); {
 	case a.StartsWith("NAMES", "CHARACTER SET", "CHARSET", "character_set_client"):
 		if slices.Contains([]string{"big5", "cp932", "gbk", "sjis"}, strings.ToLower(value)) {

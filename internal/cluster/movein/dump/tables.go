@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"holdfast/internal/ddl"
 	"holdfast/internal/sqltext"
 )
 
@@ -65,7 +66,7 @@ func (f *filter) decideAlterTable(s sqltext.Tokens, at int) (verdict, error) {
 		switch {
 		case change.StartsWith("ADD") && d.hasRows && slices.ContainsFunc(change, func(t sqltext.Token) bool {
 			return t.Is("AUTO_INCREMENT", "SERIAL")
-		}), change.StartsWith("ADD") && d.hasRows && (change.Index("UUID (") >= 0 || change.Index("RAND (") >= 0):
+		}), change.StartsWith("ADD") && d.hasRows && ddl.OwnValue(change) != "":
 			return "", fmt.Errorf("each node would compute other values for the new column of %s, which has rows; put the column into CREATE TABLE", o)
 		case change.StartsWith("DISCARD", "IMPORT"):
 			return "", fmt.Errorf("the files of the table %s cannot be replaced in a cluster; give a dump with its rows", o)
