@@ -1,7 +1,6 @@
 // Package ddl has the rule for statements that are known to give the nodes different results. Galera sends DDL as text, before
 // the first node has checked it, and the other nodes run it with all privileges and without the client's session. The rule makes
-// such a statement harmless, or refuses it, before it runs. It only spares the cluster a repair: the vote and the comparison of
-// internal/cluster/equal find all other causes by their effect. The package does no I/O.
+// such a statement harmless, or refuses it, before it runs. Such a list is never complete. The package does no I/O.
 package ddl
 
 import (
@@ -65,7 +64,8 @@ func Guard(text string, session Session) (string, error) {
 		s, following = s[:end], s[end:].String()
 	}
 	kind := slices.IndexFunc(s, func(t sqltext.Token) bool {
-		return t.Kind == sqltext.Word && t.Is("TABLE", "TABLES", "INDEX", "TRIGGER", "VIEW", "PROCEDURE", "FUNCTION", "EVENT", "PACKAGE", "TEMPORARY",
+		return t.Kind == sqltext.Word && t.Is("TABLE", "TABLES", "INDEX", "TRIGGER", "VIEW", "PROCEDURE", "FUNCTION", "EVENT",
+			"PACKAGE", "TEMPORARY",
 			"SEQUENCE", "DATABASE", "SCHEMA", "USER", "ROLE", "SERVER")
 	})
 	switch {
@@ -142,14 +142,16 @@ func readSettings(s, own sqltext.Tokens, isOld bool, session Session) (settings 
 			}
 		case has(own, name), !plainValue.MatchString(value):
 		case name == "timestamp": // the other nodes get only its whole seconds
-			if s.StartsWith("ALTER") && has(s, "NOW", "CURRENT_TIMESTAMP", "LOCALTIME", "LOCALTIMESTAMP", "CURTIME", "CURRENT_TIME", "UTC_TIMESTAMP", "UTC_TIME") {
+			if s.StartsWith("ALTER") && has(s, "NOW", "CURRENT_TIMESTAMP", "LOCALTIME", "LOCALTIMESTAMP", "CURTIME", "CURRENT_TIME",
+				"UTC_TIMESTAMP", "UTC_TIME") {
 				settings = append(settings, name+" = "+value)
 			}
 		case value == global:
 		case name == "old_mode": // the server has parsed the statement before it sets a variable
 			const flag = "UTF8_IS_UTF8MB3"
 			if strings.Contains(value, flag) != strings.Contains(global, flag) && slices.ContainsFunc(s, isPlainUTF8) {
-				return nil, unsupported("utf8 means another character set in this session than on the other nodes; write utf8mb4 or utf8mb3")
+				return nil, unsupported("utf8 means another character set in this session than on the other nodes; write utf8mb4 or " +
+					"utf8mb3")
 			}
 		case number.MatchString(value):
 			settings = append(settings, name+" = "+value)
@@ -177,7 +179,8 @@ func OwnValue(change sqltext.Tokens) string {
 	for i := at + 1; i < len(change); i++ {
 		switch t := change[i]; {
 		case t.Kind != sqltext.Word && t.Kind != sqltext.Symbol:
-		case t.Is("UUID", "UUID_SHORT", "UUID_V4", "UUID_V7", "SYS_GUID", "RAND", "RANDOM_BYTES", "SYSDATE", "ENCRYPT", "USER", "SESSION_USER",
+		case t.Is("UUID", "UUID_SHORT", "UUID_V4", "UUID_V7", "SYS_GUID", "RAND", "RANDOM_BYTES", "SYSDATE", "ENCRYPT", "USER",
+			"SESSION_USER",
 			"SYSTEM_USER", "CURRENT_USER", "CURRENT_ROLE", "NEXTVAL", "LASTVAL") && change.Has(i+1, "("):
 			return strings.ToUpper(t.Text) + "()"
 		case t.Is("CURRENT_USER", "CURRENT_ROLE"):
@@ -204,7 +207,8 @@ func checkNewColumns(table, rest sqltext.Tokens, session Session) error {
 		if rows, err := session(unlimited + "SELECT 1 FROM " + name(table) + " LIMIT 1"); len(rows) == 0 {
 			return err
 		}
-		return unsupported(fmt.Sprintf("each node would give the rows of the table its own values from %s; add the column without this default,"+
+		return unsupported(fmt.Sprintf("each node would give the rows of the table its own values from %s; add the column without "+
+			"this default,"+
 			" then run ALTER TABLE ... ALTER COLUMN ... SET DEFAULT, and fill the column with UPDATE", function))
 	}
 	return nil
@@ -235,7 +239,8 @@ func renameTemporary(text, following string, s sqltext.Tokens, session Session) 
 		case isTemporary && len(pairs) == 1 && to > 0:
 			return "ALTER TABLE " + name(pair[:end]) + " RENAME TO " + name(pair[to:min(pair.NameEnd(to), len(pair))]) + following, nil
 		case isTemporary:
-			return "", unsupported("RENAME TABLE would fail on the other nodes, which do not have a temporary table; rename one table at a time")
+			return "", unsupported("RENAME TABLE would fail on the other nodes, which do not have a temporary table; rename one table " +
+				"at a time")
 		}
 	}
 	return text, nil
@@ -263,14 +268,16 @@ func checkDefiner(head sqltext.Tokens, account string, isOld bool, session Sessi
 	}
 	grants, err := session(unlimited + "SHOW GRANTS")
 	for _, row := range grants {
-		if m := globalGrant.FindStringSubmatch(row[0]); m != nil && slices.ContainsFunc(strings.Split(m[1], ", "), func(privilege string) bool {
-			return privilege == "ALL PRIVILEGES" || privilege == "SET USER" || privilege == "SUPER" && isOld
-		}) {
+		if m := globalGrant.FindStringSubmatch(row[0]); m != nil && slices.ContainsFunc(strings.Split(m[1], ", "),
+			func(privilege string) bool {
+				return privilege == "ALL PRIVILEGES" || privilege == "SET USER" || privilege == "SUPER" && isOld
+			}) {
 			return nil
 		}
 	}
 	if err != nil {
 		return err
 	}
-	return &Refusal{Number: 1227, State: "42000", Text: "Access denied; you need the SET USER privilege for another DEFINER; remove the DEFINER from the statement"}
+	return &Refusal{Number: 1227, State: "42000", Text: "Access denied; you need the SET USER privilege for another DEFINER; remove " +
+		"the DEFINER from the statement"}
 }

@@ -58,10 +58,12 @@ func TestGuard(t *testing.T) {
 		{in: "CREATE TEMPORARY TABLE u (a INT)", settings: limited},
 		{in: "ALTER TABLE t ADD a INT"},
 
-		{in: "ALTER TABLE t ADD a INT", settings: map[string]string{"@@system_versioning_alter_history": "KEEP", "@@innodb_strict_mode": "1"},
+		{in: "ALTER TABLE t ADD a INT", settings: map[string]string{"@@system_versioning_alter_history": "KEEP",
+			"@@innodb_strict_mode": "1"},
 			want: "SET STATEMENT system_versioning_alter_history = 'KEEP', innodb_strict_mode = 1 FOR ALTER TABLE t ADD a INT"},
 		{in: "SET STATEMENT time_zone='+01:00' FOR ALTER TABLE t FORCE", settings: map[string]string{"@@time_zone": "+05:00"}},
-		{in: "CREATE TABLE u (a TEXT) CHARSET utf8", settings: map[string]string{"@@old_mode": "ZERO_DATE_TIME_CAST"}, want: "refused: utf8mb4"},
+		{in: "CREATE TABLE u (a TEXT) CHARSET utf8", settings: map[string]string{"@@old_mode": "ZERO_DATE_TIME_CAST"},
+			want: "refused: utf8mb4"},
 
 		{in: "ALTER TABLE t ADD a DATETIME(6) DEFAULT NOW(6)",
 			want: "SET STATEMENT timestamp = 1800000000.500000 FOR ALTER TABLE t ADD a DATETIME(6) DEFAULT NOW(6)"},

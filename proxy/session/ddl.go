@@ -3,6 +3,7 @@ package session
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/go-mysql-org/go-mysql/mysql"
@@ -47,9 +48,13 @@ func (s *Session) guardDDL(r *request) error {
 		return &answerError{&mysql.MyError{Code: code, State: refusal.State, Message: fmt.Sprint("holdfast-proxy: ", refusal)}}
 	}
 	// An execution has the same answer as a query unless it has rows, as that of OPTIMIZE has.
-	isLikeQuery := p == nil || p.parameters == 0 && p.settings.database == s.state.database && !strings.Contains(strings.ToUpper(text), "OPTIMIZE")
+	isLikeQuery := p == nil || p.parameters == 0 && p.settings.database == s.state.database &&
+		!strings.Contains(strings.ToUpper(text), "OPTIMIZE")
 	if err == nil && guarded != text && isLikeQuery {
 		r.instead = wire.Query(guarded)
+		// The server reports the prefix as a change of state. Only this variable gets another value than the session's.
+		r.Traits |= statement.SetsVariables
+		r.Variables = append(slices.Clip(r.Variables), "max_statement_time")
 	}
 	return err
 }

@@ -27,6 +27,7 @@ import (
 	_ "github.com/go-sql-driver/mysql"
 
 	"holdfast/internal/commitmark"
+	"holdfast/tests/executable"
 	"holdfast/internal/movesignal"
 )
 
@@ -153,8 +154,8 @@ func startCluster(t *testing.T) *cluster {
 	c := &cluster{dir: must(os.MkdirTemp("", "concurrent-"))} // the path of a socket must be short
 	t.Cleanup(func() { os.RemoveAll(c.dir) })
 	c.writeCredentials(t)
-	err := errors.Join(os.Mkdir(c.dir+"/db1", 0o700), os.Mkdir(c.dir+"/db2", 0o700),
-		os.WriteFile(c.dir+"/wsrep_sst_copy", []byte(stateTransfer), 0o700), syscall.Mkfifo(c.dir+"/position", 0o600))
+	executable.Write(t, c.dir+"/wsrep_sst_copy", stateTransfer)
+	err := errors.Join(os.Mkdir(c.dir+"/db1", 0o700), os.Mkdir(c.dir+"/db2", 0o700), syscall.Mkfifo(c.dir+"/position", 0o600))
 	if err != nil {
 		t.Fatal(err)
 	}
