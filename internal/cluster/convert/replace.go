@@ -99,7 +99,11 @@ func (s Server) writeNote(ctx context.Context, t Table, counter uint64) (*note, 
 	}
 	var statements string
 	if counter > 0 {
-		statements += fmt.Sprintf("ALTER TABLE %s AUTO_INCREMENT = %d;\n", beside(t, newTable).Quoted(), counter)
+		defaults, err := s.keepDefaults(ctx, beside(t, newTable))
+		if err != nil {
+			return nil, err
+		}
+		statements += fmt.Sprintf("ALTER TABLE %s AUTO_INCREMENT = %d%s;\n", beside(t, newTable).Quoted(), counter, defaults)
 	}
 	if len(names) > 0 { // no write may pass before the table has them again
 		statements += freezeStatements(beside(t, newTable), newTable)

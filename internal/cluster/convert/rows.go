@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"holdfast/internal/mariadb"
 	"holdfast/internal/sqltext"
 )
 
@@ -47,7 +48,32 @@ func (s Server) create(ctx context.Context, t Table) error {
 	if err != nil {
 		return err
 	}
+	defaults, err := s.keepDefaults(ctx, t)
+	if err != nil {
+		return err
+	}
+	if defaults != "" {
+		statement += ";\nALTER TABLE " + beside(t, newTable).Quoted() + strings.TrimPrefix(defaults, ",")
+	}
 	return s.execute(ctx, rows[0][1]+";\nUSE "+sqltext.QuoteName(t.Database)+";\n"+statement+";")
+}
+
+// keepDefaults returns the end of an ALTER TABLE that sets the defaults which the FLOAT columns of a table have now. The
+// server rounds them to six digits when it prints, copies or alters the table.
+func (s Server) keepDefaults(ctx context.Context, t Table) (clauses string, err error) {
+	columns, err := s.query(ctx, "SELECT COLUMN_NAME, IFNULL(COLUMN_DEFAULT, '') FROM information_schema.COLUMNS WHERE "+
+		is(t, "TABLE_SCHEMA", "TABLE_NAME")+" AND DATA_TYPE = 'float';")
+	for _, c := range columns {
+		if !mariadb.MayBeRounded(c[1]) {
+			continue
+		}
+		rows, err := s.query(ctx, mariadb.FloatDefaultScript(t, c[0]))
+		if err != nil {
+			return "", fmt.Errorf("read the default of the column %s of %s: %w", sqltext.FormatName(c[0]), t, err)
+		}
+		clauses += ", ALTER " + sqltext.QuoteName(c[0]) + " SET DEFAULT " + rows[len(rows)-1][0]
+	}
+	return clauses, err
 }
 
 // The rows never leave the server, so each value stays as it is. A table need not have a key by which it can be split.
@@ -95,5 +121,9 @@ func (s Server) alter(ctx context.Context, t Table) error {
 	if engine, err := s.engine(ctx, t); err != nil || engine == "" || engine == "InnoDB" {
 		return err
 	}
-	return s.execute(ctx, locally+"ALTER TABLE "+t.Quoted()+toInnoDB+";")
+	defaults, err := s.keepDefaults(ctx, t) // after an interruption, the new table is created from this one
+	if err != nil {
+		return err
+	}
+	return s.execute(ctx, locally+"ALTER TABLE "+t.Quoted()+toInnoDB+defaults+";")
 }

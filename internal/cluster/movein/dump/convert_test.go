@@ -172,6 +172,10 @@ func dumped(statements string) string {
 	return "-- MariaDB dump 10.19\nSET time_zone='+00:00';" + statements + "\n-- Dump completed\n"
 }
 
+func ofMySQL(statements string) string {
+	return strings.Replace(dumped(statements), "MariaDB", "MySQL", 1)
+}
+
 func TestLosses(t *testing.T) {
 	const floats, versioned = "CREATE TABLE t (a TEXT, f FLOAT);", "CREATE TABLE t (a INT) WITH SYSTEM VERSIONING;"
 	for in, want := range map[string]string{
@@ -218,6 +222,8 @@ func TestLosses(t *testing.T) {
 		dumped(floats + "INSERT INTO t (`f`, `a`) VALUES (16777200,'');"):                  "shop.t.f",
 		dumped(floats + "INSERT INTO t VALUES (123456,19.99),('',NULL),('',1.2345e20);"):   "",
 		floats + "INSERT INTO t VALUES ('',1.23457);":                                      "",
+		ofMySQL(floats + "INSERT INTO t VALUES ('',1.23457);"):                             "shop.t.f; change them to DOUBLE",
+		ofMySQL(floats + "INSERT INTO t VALUES ('',19.99);"):                               "",
 		dumped(versioned + "LOCK TABLES t WRITE;"):                                         "history is not in the dump: shop.t",
 		dumped(versioned + "SET system_versioning_insert_history=1; LOCK TABLES t WRITE;"): "",
 		versioned + "INSERT INTO t VALUES (1);":                                            "",

@@ -76,6 +76,8 @@ const (
 	lostHistory   = "system-versioned tables whose history is not in the dump: %s; " + dumpExactly + " (a history by transaction IDs cannot move)"
 	lostLabels    = "ENUM and SET columns whose labels have a question mark in the place of a character: %s; " + dumpExactly
 	lostOffset    = "tables with TIMESTAMP values in an unknown time zone: %s; dump without --skip-tz-utc"
+
+	lostMySQLDigits = "FLOAT columns whose values the dump has rounded to six digits: %s; change them to DOUBLE on the old server, and dump again"
 )
 
 // The formats of the warnings.

@@ -110,6 +110,8 @@ func (f *filter) checkValues(o Object, columns []column, t *text, hasNames bool)
 	for name := range hasNumbers {
 		if rounded[name] && f.isMariaDB {
 			f.lose(lostDigits, o.String()+"."+name)
+		} else if rounded[name] {
+			f.lose(lostMySQLDigits, o.String()+"."+name)
 		} else {
 			f.warn(warnedFloat, o.String()+"."+name)
 		}
