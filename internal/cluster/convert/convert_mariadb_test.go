@@ -54,12 +54,14 @@ func testValues(t *testing.T, n *nodes) {
 
 func testFloatDefaults(t *testing.T, n *nodes) {
 	const floats = "f FLOAT DEFAULT -1.2345678, g FLOAT NOT NULL DEFAULT 16777215, h FLOAT DEFAULT 1.0000001e-30, i FLOAT DEFAULT (1 + 1))"
-	n.reset(t, strict, "CREATE TABLE a (id INT AUTO_INCREMENT PRIMARY KEY, "+floats+" ENGINE=MyISAM; CREATE TABLE b (id INT, "+floats+" ENGINE=Aria",
+	n.reset(t, strict, "CREATE TABLE a (id INT AUTO_INCREMENT PRIMARY KEY, "+floats+" ENGINE=MyISAM; CREATE TABLE b (id INT, "+
+		""+floats+" ENGINE=Aria",
 		"INSERT INTO a (id) VALUES (1)")
 	n.convert(t, Options{})
 	n.sql(t, 1, "INSERT INTO a (id) VALUES (2); INSERT INTO b (id) VALUES (2)")
 	for _, table := range []string{"a", "b"} {
-		n.checkAll(t, "SELECT f + 0e0, g + 0e0, h = CAST(1.0000001e-30 AS FLOAT), i FROM "+table+" WHERE id = 2", "-1.2345677614212036\t16777215\t1\t2")
+		n.checkAll(t, "SELECT f + 0e0, g + 0e0, h = CAST(1.0000001e-30 AS FLOAT), i FROM "+table+" WHERE id = 2",
+			"-1.2345677614212036\t16777215\t1\t2")
 	}
 }
 

@@ -77,7 +77,8 @@ const (
 	lostLabels    = "ENUM and SET columns whose labels have a question mark in the place of a character: %s; " + dumpExactly
 	lostOffset    = "tables with TIMESTAMP values in an unknown time zone: %s; dump without --skip-tz-utc"
 
-	lostMySQLDigits = "FLOAT columns whose values the dump has rounded to six digits: %s; change them to DOUBLE on the old server, and dump again"
+	lostMySQLDigits = "FLOAT columns whose values the dump has rounded to six digits: %s; change them to DOUBLE on the old server, " +
+		"and dump again"
 )
 
 // The formats of the warnings.
