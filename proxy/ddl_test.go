@@ -20,6 +20,7 @@ func TestDDLHasOneResultOnAllNodes(t *testing.T) {
 	f.doAll(c, "SET time_zone = '+02:00', max_statement_time = 100", "ALTER TABLE empty ADD n INT", "SELECT 1", "COMMIT")
 	f.failOver()
 	f.expect("the session after a failover", c.do("SELECT @@time_zone, @@max_statement_time"), "+02:00,100.000000")
+	f.doAll(c, "SET max_statement_time = 0")
 	f.doAll(c, "CREATE DEFINER="+f.name+" VIEW own AS SELECT 1", "ALTER TABLE empty ADD token UUID DEFAULT UUID()",
 		"CREATE TEMPORARY TABLE a (i INT)", "RENAME TABLE a TO b", "SELECT * FROM b", "DROP TEMPORARY TABLE b")
 	f.expect("a missing table", c.do("ALTER TABLE nowhere ADD token UUID DEFAULT UUID()"), "1146")

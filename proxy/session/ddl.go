@@ -38,7 +38,13 @@ func (s *Session) guardDDL(r *request) error {
 		}
 		return nil, nil // the statement gets such an error by itself
 	})
-	if refusal, ok := errors.AsType[*ddl.Refusal](err); ok {
+	refusal, isRefused := errors.AsType[*ddl.Refusal](err)
+	if err == nil || isRefused { // the queries of the guard use SET STATEMENT
+		if _, err := s.execOwn(collectReports); err != nil {
+			return err
+		}
+	}
+	if isRefused {
 		if !s.state.inTransaction() && !s.state.isAutocommit() { // a query of the guard may have begun a transaction
 			if _, err := s.execOwn(rollback); err != nil {
 				return err
