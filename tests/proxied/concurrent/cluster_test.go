@@ -27,8 +27,8 @@ import (
 	_ "github.com/go-sql-driver/mysql"
 
 	"holdfast/internal/commitmark"
-	"holdfast/tests/executable"
 	"holdfast/internal/movesignal"
+	"holdfast/tests/executable"
 )
 
 const (
