@@ -141,7 +141,7 @@ func TestSuggestions(t *testing.T) {
 	for args, want := range map[string]string{
 		"verify --settings " + settings:                "20261220T010000Z-db2\tfull, not restored yet\n:4\n",
 		"restore --settings " + settings + " --backup": "20261220T010000Z-db2\tfull, not restored yet\n:4\n",
-		"restore": "cluster\nnode\ndatabase\ntable\nfiles\n:4\n",
+		"restore": "cluster\nnode\ndatabase\ntable\nfiles\nkeys\n:4\n",
 	} {
 		var out strings.Builder
 		// The clock of synctest stands still while restic runs, so a slow machine cannot exceed the time limit.

@@ -21,6 +21,7 @@ const restoreDescription = `Restores data. WHAT and its names are one of:
 - database NAME...: databases, with all objects in them
 - table DATABASE.TABLE...: tables, with their triggers and foreign keys
 - files DIRECTORY: the data files, for any use
+- keys DIRECTORY: the key files of encrypted tables, from the backup --backup
 
 "restore table" writes tables of an earlier state into the running cluster. An
 existing table is never replaced; use --as to give the restored table another
@@ -63,7 +64,13 @@ this node receives a full state transfer (SST), as without "restore node".
 If you have put the node into standby before, it stays in standby.
 
 "restore files" restores the data into a new directory, for any use. The user
-mysql must be able to enter all directories above the new directory.
+mysql must be able to enter all directories above the new directory. A replica
+can begin at the position in mariadb_backup_binlog_info or
+xtrabackup_binlog_info, which is that of the restored state.
+
+"restore keys" writes the key files of the plugin file_key_management, and an
+option file for them, below a new directory. The servers of a new cluster need
+these files before "restore cluster".
 
 A restore that would be wrong, incomplete, or older than the cluster changes
 nothing: it names what is missing, and exits with 1. --accept-loss accepts this.
@@ -113,7 +120,7 @@ func restoreCommand() *cobra.Command {
 // checkRestoreArguments checks the arguments of "holdfast-backup restore".
 func checkRestoreArguments(c *cobra.Command, args []string) error {
 	if len(args) == 0 {
-		return cli.Usagef("say what to restore: cluster, node, database, table or files")
+		return cli.Usagef("say what to restore: cluster, node, database, table, files or keys")
 	}
 	as, _ := c.Flags().GetString("as") // fails only for a missing option
 	if c.Flags().Changed("as") && as == "" {
@@ -123,7 +130,7 @@ func checkRestoreArguments(c *cobra.Command, args []string) error {
 		_, err := restore.ParseRequest(args, as)
 		return err
 	}
-	count, known := map[string]int{string(datadir.WholeCluster): 1, string(datadir.ThisNode): 1, "files": 2}[args[0]]
+	count, known := map[string]int{string(datadir.WholeCluster): 1, string(datadir.ThisNode): 1, "files": 2, "keys": 2}[args[0]]
 	if !known || len(args) != count {
 		return cli.Usagef("wrong arguments of restore: %s; see holdfast-backup restore --help", strings.Join(args, " "))
 	}
@@ -137,8 +144,8 @@ func checkRestoreArguments(c *cobra.Command, args []string) error {
 func suggestRestoreArguments(c *cobra.Command, args []string, word string) ([]string, cobra.ShellCompDirective) {
 	switch {
 	case len(args) == 0:
-		return []string{string(datadir.WholeCluster), string(datadir.ThisNode), "database", "table", "files"}, cobra.ShellCompDirectiveNoFileComp
-	case args[0] == "files":
+		return []string{string(datadir.WholeCluster), string(datadir.ThisNode), "database", "table", "files", "keys"}, cobra.ShellCompDirectiveNoFileComp
+	case args[0] == "files", args[0] == "keys":
 		return cli.SuggestDirectories(c, args, word)
 	}
 	return nil, cobra.ShellCompDirectiveNoFileComp

@@ -51,7 +51,7 @@ func TestReader(t *testing.T) {
 		"^4 local 5 local 6": "^4 5:105 6:106",
 		"^4 5 6!":            "^4 5:105",
 		"^4 5 6x 7":          "^4 5:105",
-		"encrypted":          "holdfast.000001 cannot be read, because the server wrote it with encrypt_binlog",
+		"encrypted":          "holdfast.000001 cannot be read, because the server wrote it with encrypt_binlog, and its key is missing",
 	} {
 		if got := readAll(t, binlogtest.WriteAll(t, log)[0]); got != want {
 			t.Errorf("%s: %s, want %s", log, got, want)

@@ -49,7 +49,7 @@ const (
 // textLimit is how much of an event is read into memory. A statement can have a gigabyte.
 const textLimit = 16 << 20
 
-// ErrUnreadable means that a file is encrypted, or no binary log.
+// ErrUnreadable means that a file is encrypted with another key, or no binary log.
 var ErrUnreadable = errors.New("cannot be read")
 
 // Event is an event of a binary log.
@@ -62,7 +62,7 @@ type Event struct {
 	isStandalone bool          // of a gtidEvent: one statement follows, and no commit
 	list         []gtid.GTID   // of a gtidListEvent
 	xid          int64         // of an xidEvent
-	raw          []byte        // of a formatEvent: all its bytes
+	raw          []byte        // of a formatEvent: all its bytes; of an encryptionEvent: the nonce
 	isFirst      bool          // of a formatEvent: the server had just started
 	database     string        // the default database of a queryEvent, or the database of a tableEvent
 	table        string        // of a tableEvent
@@ -75,12 +75,13 @@ func (e Event) isBetweenTransactions() bool {
 	return slices.Contains([]byte{gtidEvent, rotateEvent, stopEvent, checkpointEvent, formatEvent}, e.kind)
 }
 
-// ReadEvents calls onEvent with each event of a binary log until onEvent returns false.
+// ReadEvents calls onEvent with each event of a binary log until onEvent returns false. As in all functions of this
+// package, keys are those with which the server may have encrypted the file.
 //
 // The output of mariadb-binlog is not suitable for this: it has statements as they were written, and
 // any user can write a statement with lines that look like events.
-func ReadEvents(ctx context.Context, path string, onEvent func(Event) bool) error {
-	file, events, err := openEvents(path)
+func ReadEvents(ctx context.Context, path string, onEvent func(Event) bool, keys ...[]byte) error {
+	file, events, err := openEvents(path, keys)
 	if err != nil {
 		return err
 	}
@@ -101,18 +102,21 @@ func ReadEvents(ctx context.Context, path string, onEvent func(Event) bool) erro
 // eventReader reads the events of a binary log.
 type eventReader struct {
 	name     string
+	file     *os.File
+	keys     [][]byte
+	cipher   *logCipher // nil before an encryptionEvent
 	input    *bufio.Reader
 	offset   int64 // of the next event
 	checksum int   // the length of the checksum at the end of each event
 }
 
 // openEvents opens a binary log. The caller must close the file.
-func openEvents(path string) (*os.File, *eventReader, error) {
+func openEvents(path string, keys [][]byte) (*os.File, *eventReader, error) {
 	file, err := os.Open(path)
 	if err != nil {
 		return nil, nil, fmt.Errorf("read the binary logs: %w", err)
 	}
-	r := &eventReader{name: filepath.Base(path), input: bufio.NewReaderSize(file, 1<<16), offset: int64(len(magic))}
+	r := &eventReader{name: filepath.Base(path), file: file, keys: keys, input: bufio.NewReaderSize(file, 1<<16), offset: int64(len(magic))}
 	begin := make([]byte, len(magic))
 	if _, err := io.ReadFull(r.input, begin); err == nil && string(begin) != magic { // next returns the error again
 		return nil, nil, errors.Join(fmt.Errorf("%s %w, because it is not a binary log", r.name, ErrUnreadable), file.Close())
@@ -131,9 +135,25 @@ func (r *eventReader) next() (Event, error) {
 	case err != nil:
 		return Event{}, fmt.Errorf("read the binary logs: %w", err)
 	case e.kind == encryptionEvent:
-		return Event{}, fmt.Errorf("%s %w, because the server wrote it with encrypt_binlog", r.name, ErrUnreadable)
+		return r.nextEncrypted(e.raw)
 	}
 	return e, nil
+}
+
+// nextEncrypted returns the first encrypted event, and decrypts all later ones.
+func (r *eventReader) nextEncrypted(nonce []byte) (Event, error) {
+	first, err := readWhole(r.input)
+	if len(nonce) == nonceLength && (errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF)) { // the server is still writing it
+		return Event{}, io.EOF
+	}
+	if err == nil && len(nonce) == nonceLength {
+		r.cipher = findCipher(r.keys, nonce, first, r.offset)
+	}
+	if r.cipher == nil {
+		return Event{}, fmt.Errorf("%s %w, because the server wrote it with encrypt_binlog, and its key is missing", r.name, ErrUnreadable)
+	}
+	r.seek(r.offset)
+	return r.next()
 }
 
 // read reads the next event, and verifies its checksum.
@@ -155,7 +175,7 @@ func (r *eventReader) read() (Event, error) {
 	length -= r.checksum
 	var content []byte
 	switch e.kind {
-	case formatEvent, queryEvent, compressedEvent, tableEvent, annotationEvent, gtidEvent, gtidListEvent, xidEvent:
+	case formatEvent, queryEvent, compressedEvent, tableEvent, annotationEvent, gtidEvent, gtidListEvent, xidEvent, encryptionEvent:
 		content = make([]byte, min(length, textLimit))
 	}
 	if _, err := io.ReadFull(r.input, content); err != nil {
@@ -209,6 +229,8 @@ func (e *Event) parse(content []byte, server uint32) {
 		}
 	case e.kind == xidEvent && len(content) >= 8:
 		e.xid = int64(number.Uint64(content))
+	case e.kind == encryptionEvent && len(content) >= 5+nonceLength: // after the scheme, and the version of the key
+		e.raw = content[5 : 5+nonceLength]
 	case e.kind == annotationEvent:
 		e.text = string(content)
 	case e.kind == tableEvent && len(content) >= 9:

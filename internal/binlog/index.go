@@ -17,6 +17,7 @@ import (
 // search each second reads each event once.
 type Index struct {
 	Domain uint32
+	Key    []byte   // if the logs are encrypted
 	Files  []string // the oldest first
 
 	file   string
@@ -48,7 +49,7 @@ func (x *Index) Find(ctx context.Context, seqno int64) (gtid.Position, error) {
 	if x.file != x.Files[len(x.Files)-1] || x.last.Seqno > seqno {
 		var err error
 		after := sort.Search(len(x.Files), func(i int) bool {
-			_, first, readErr := ReadFirst(ctx, x.Files[i:], x.Domain)
+			_, first, readErr := ReadFirst(ctx, x.Files[i:], x.Domain, x.Key)
 			err = errors.Join(err, readErr)
 			return first.Seqno == 0 || first.Seqno > seqno
 		})
@@ -64,7 +65,7 @@ func (x *Index) Find(ctx context.Context, seqno int64) (gtid.Position, error) {
 }
 
 func (x *Index) readUpTo(ctx context.Context, seqno int64) error {
-	r, err := Open(x.file, x.Domain)
+	r, err := Open(x.file, x.Domain, x.Key)
 	if err != nil {
 		return err
 	}
@@ -99,7 +100,7 @@ func (x *Index) FirstFileFrom(number uint64) (string, error) {
 
 // Start returns the number after which a file claims to begin.
 func (x *Index) Start(file int) (uint64, error) {
-	r, err := Open(x.Files[file], x.Domain)
+	r, err := Open(x.Files[file], x.Domain, x.Key)
 	if err != nil {
 		return 0, err
 	}

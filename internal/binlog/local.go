@@ -23,7 +23,7 @@ type LocalChange struct {
 // ReadLocalChanges returns the local changes from a time on. domain is that of the cluster. It leaves out the tables of
 // the server itself, a table that was created and dropped again, and the rows of sequences and of engines without
 // transactions.
-func ReadLocalChanges(ctx context.Context, files []string, domain uint32, since time.Time) ([]LocalChange, error) {
+func ReadLocalChanges(ctx context.Context, files []string, domain uint32, since time.Time, keys ...[]byte) ([]LocalChange, error) {
 	var changes []LocalChange
 	for _, file := range files {
 		info, err := os.Stat(file)
@@ -41,7 +41,7 @@ func ReadLocalChanges(ctx context.Context, files []string, domain uint32, since 
 				}
 			}
 			return true
-		})
+		}, keys...)
 		if err != nil && !errors.Is(err, os.ErrNotExist) {
 			return nil, err
 		}

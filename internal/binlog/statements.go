@@ -77,7 +77,7 @@ func Shorten(text string, limit int) string {
 
 // DescribeTransaction returns the GTID, the time and the statements of the transaction at an offset. Every user
 // can read the description in the status file, so it has no value.
-func DescribeTransaction(ctx context.Context, path string, offset int64) (Transaction, string, error) {
+func DescribeTransaction(ctx context.Context, path string, offset int64, keys ...[]byte) (Transaction, string, error) {
 	const limit = 300
 	var texts []string
 	reader := StatementReader{}
@@ -95,7 +95,7 @@ func DescribeTransaction(ctx context.Context, path string, offset int64) (Transa
 		}
 		reader.ReadEvent(e)
 		return true
-	})
+	}, keys...)
 	return reader.current.Transaction, cmp.Or(Shorten(strings.Join(texts, "; "), limit), "a change of rows"), err
 }
 

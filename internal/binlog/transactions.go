@@ -7,7 +7,10 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io"
+	"maps"
 	"os"
+	"slices"
+	"strings"
 	"time"
 
 	"holdfast/internal/gtid"
@@ -56,24 +59,25 @@ type Reader struct {
 	file    *os.File
 	events  *eventReader
 	domain  uint32
-	format  []byte // the event that describes how to read all others
-	pending Event  // the first event that belongs to no transaction before it
-	err     error  // why there is no pending event
+	last    map[uint32]gtid.GTID // that was read, by domain
+	format  []byte               // the event that describes how to read all others
+	pending Event                // the first event that belongs to no transaction before it
+	err     error                // why there is no pending event
 }
 
 // Open opens a binary log, and reads its header.
-func Open(path string, domain uint32) (*Reader, error) {
-	file, events, err := openEvents(path)
+func Open(path string, domain uint32, keys ...[]byte) (*Reader, error) {
+	file, events, err := openEvents(path, keys)
 	if err != nil {
 		return nil, err
 	}
-	r := &Reader{file: file, events: events, domain: domain}
+	r := &Reader{file: file, events: events, domain: domain, last: map[uint32]gtid.GTID{}}
 	for r.advance(); r.err == nil && r.pending.kind != gtidEvent; r.advance() {
 		if r.pending.kind == formatEvent {
 			r.format, r.Created, r.IsFirst = r.pending.raw, r.pending.Time, r.pending.isFirst
 		}
 		for _, g := range r.pending.list { // the last one of each domain is the newest
-			if g.Domain == domain {
+			if r.last[g.Domain] = g; g.Domain == domain {
 				r.From = g
 			}
 		}
@@ -92,11 +96,24 @@ func (r *Reader) advance() { r.pending, r.err = r.events.next() }
 
 // seek goes on at the end of a transaction.
 func (r *Reader) seek(offset int64) {
-	if _, r.err = r.file.Seek(offset, io.SeekStart); r.err == nil {
-		r.events.input.Reset(r.file)
-		r.events.offset = offset
-		r.advance()
+	r.events.seek(offset)
+	r.advance()
+}
+
+// Place is a position in the binary logs of a server, at which a replica can begin.
+type Place struct {
+	File   string
+	Offset int64
+	GTIDs  string // the last one of each domain
+}
+
+// PlaceAfter returns the place after the transaction that the reader has returned last.
+func (r *Reader) PlaceAfter(t Transaction) Place {
+	var list []string
+	for _, domain := range slices.Sorted(maps.Keys(r.last)) {
+		list = append(list, r.last[domain].String())
 	}
+	return Place{File: r.events.name, Offset: t.end, GTIDs: strings.Join(list, ",")}
 }
 
 // Next returns the next transaction, or io.EOF. It ignores an incomplete transaction, which a server that
@@ -116,6 +133,9 @@ func (r *Reader) Next() (Transaction, error) {
 			}
 			isComplete = isComplete || e.kind == xidEvent || e.kind == queryEvent && (t.IsDDL || e.text == "COMMIT" || e.text == "ROLLBACK")
 		}
+		if first.kind == gtidEvent {
+			r.last[t.GTID.Domain] = t.GTID
+		}
 		if first.kind == gtidEvent && t.GTID.Domain == r.domain && t.end > 0 && (isComplete || r.err == nil) {
 			return t, nil
 		}
@@ -125,13 +145,13 @@ func (r *Reader) Next() (Transaction, error) {
 
 // Describe returns the statements of a transaction that the reader has returned; see DescribeTransaction.
 func (r *Reader) Describe(ctx context.Context, t Transaction) (string, error) {
-	_, text, err := DescribeTransaction(ctx, r.file.Name(), t.start)
+	_, text, err := DescribeTransaction(ctx, r.file.Name(), t.start, r.events.keys...)
 	return text, err
 }
 
 // ReadTransactions calls found with each transaction of a domain in a file, until found returns false.
-func ReadTransactions(ctx context.Context, path string, domain uint32, found func(Transaction) bool) error {
-	r, err := Open(path, domain)
+func ReadTransactions(ctx context.Context, path string, domain uint32, found func(Transaction) bool, keys ...[]byte) error {
+	r, err := Open(path, domain, keys...)
 	if err != nil {
 		return err
 	}
@@ -150,7 +170,7 @@ func ReadTransactions(ctx context.Context, path string, domain uint32, found fun
 }
 
 // ReadFirst returns the first transaction in files, and the first one that has a seqno; zero if there is none.
-func ReadFirst(ctx context.Context, files []string, domain uint32) (first Transaction, withSeqno gtid.Position, err error) {
+func ReadFirst(ctx context.Context, files []string, domain uint32, keys ...[]byte) (first Transaction, withSeqno gtid.Position, err error) {
 	for i := 0; i < len(files) && withSeqno.Seqno == 0 && err == nil; i++ {
 		err = ReadTransactions(ctx, files[i], domain, func(t Transaction) bool {
 			if first.GTID.IsZero() {
@@ -160,13 +180,15 @@ func ReadFirst(ctx context.Context, files []string, domain uint32) (first Transa
 				withSeqno = t.Position()
 			}
 			return t.Seqno == 0
-		})
+		}, keys...)
 	}
 	return first, withSeqno, err
 }
 
 // ReadLast returns the last transaction in files up to a number, and the last one that has a seqno; zero if there is none.
-func ReadLast(ctx context.Context, files []string, domain uint32, upTo uint64) (last Transaction, withSeqno gtid.Position, err error) {
+func ReadLast(ctx context.Context, files []string, domain uint32, upTo uint64, keys ...[]byte) (
+	last Transaction, withSeqno gtid.Position, err error,
+) {
 	for i := len(files) - 1; i >= 0 && withSeqno.Seqno == 0 && err == nil; i-- {
 		err = ReadTransactions(ctx, files[i], domain, func(t Transaction) bool {
 			if t.GTID.Seqno > upTo {
@@ -179,12 +201,12 @@ func ReadLast(ctx context.Context, files []string, domain uint32, upTo uint64) (
 				withSeqno = t.Position()
 			}
 			return true
-		})
+		}, keys...)
 	}
 	return last, withSeqno, err
 }
 
-// Writer writes a binary log with transactions from other ones.
+// Writer writes an unencrypted binary log with transactions from other ones.
 type Writer struct {
 	output *bufio.Writer
 	format []byte // the last one that was written
@@ -205,7 +227,7 @@ func (w *Writer) Copy(r *Reader, t Transaction) error {
 		_, _ = w.output.Write(r.format) // the next write returns the error
 		w.size += int64(len(r.format))
 	}
-	n, err := io.CopyN(w.output, io.NewSectionReader(r.file, t.start, t.end-t.start), t.end-t.start)
+	n, err := io.CopyN(w.output, r.events.plain(t.start, t.end), t.end-t.start)
 	if w.size += n; err != nil {
 		return fmt.Errorf("copy the transaction %s: %w", t.GTID, err)
 	}

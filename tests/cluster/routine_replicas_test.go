@@ -36,7 +36,7 @@ func testReplica(t *testing.T, f *fixture) {
 	if _, err := f.WaitBooted(t.Context(), r.replica); err != nil {
 		t.Fatal(err)
 	}
-	f.runSQL(t, "db1", `CREATE TABLE app.log (id INT AUTO_INCREMENT PRIMARY KEY, note TEXT); CREATE SEQUENCE app.numbers NOCACHE;
+	f.runSQL(t, "db1", `CREATE TABLE app.log (id INT AUTO_INCREMENT PRIMARY KEY, note TEXT, f FLOAT DEFAULT 1.2345678); CREATE SEQUENCE app.numbers NOCACHE;
 		CREATE USER writer IDENTIFIED BY 'writer'; GRANT ALL ON app.* TO writer`)
 	for _, step := range []struct {
 		name string
@@ -92,7 +92,8 @@ func (r replicaLab) compare(t *testing.T) {
 	t.Helper()
 	r.run(t, r.replica, "sh", "-c", "! systemctl --quiet is-active writer || systemctl stop writer")
 	r.waitReplica(t)
-	const query = "SELECT COUNT(*), SUM(CRC32(CONCAT(id, note))) FROM app.log; SELECT TRIGGER_NAME FROM information_schema.TRIGGERS WHERE TRIGGER_SCHEMA = 'app'"
+	const query = "SELECT COUNT(*), SUM(CRC32(CONCAT(id, note, f + 0e0))) FROM app.log;" +
+		"SELECT TRIGGER_NAME FROM information_schema.TRIGGERS WHERE TRIGGER_SCHEMA = 'app'"
 	holder, _ := r.holder(t)
 	got, want := strings.TrimSpace(r.run(t, r.replica, "mariadb", "-NBe", query)), r.runSQL(t, holder, query)
 	if got != want {
@@ -163,8 +164,9 @@ func (r replicaLab) testDifferentGTIDs(t *testing.T) {
 	r.runSQL(t, holder, strings.Repeat(insertLog, 5))
 
 	r.run(t, holder, "bash", "-ec", r.guide[0].commands)
-	for _, file := range []string{"/root/holdfast-ca.pem", "/root/replica.sql"} {
-		if _, err := r.ExecInput(t.Context(), r.replica, strings.NewReader(r.run(t, holder, "cat", file)), "dd", "of="+file); err != nil {
+	for _, file := range []string{"/root/holdfast-ca.pem", "/root/replica.mbs"} {
+		text := strings.NewReader(r.run(t, holder, "sh", "-ec", "gzip --fast <"+file+" | base64"))
+		if _, err := r.ExecInput(t.Context(), r.replica, text, "sh", "-ec", "base64 --decode | gunzip >"+file); err != nil {
 			t.Fatal(err)
 		}
 	}

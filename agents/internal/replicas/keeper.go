@@ -9,6 +9,7 @@ import (
 
 	"holdfast/internal/binlog"
 	"holdfast/internal/gtid"
+	"holdfast/internal/mariadb/keyfile"
 	"holdfast/internal/sqltext"
 )
 
@@ -81,7 +82,8 @@ func (k *Keeper) check(ctx context.Context, s *session, isHolder bool) (Result, 
 }
 
 func (k *Keeper) loadIndex(s *session) error {
-	k.index.Domain = s.domain
+	keys, _ := keyfile.Read(s.values) // only encrypted logs need them, and their reader reports that
+	k.index.Domain, k.index.Key = s.domain, keys.LogKey()
 	return k.index.Load(s.values["log_bin_index"], s.values["datadir"])
 }
 
@@ -90,7 +92,7 @@ func (k *Keeper) judge(ctx context.Context, s *session, references []gtid.Refere
 		return gtid.Repair{}, err
 	}
 	start, err := k.index.Start(0)
-	first, withSeqno, firstErr := binlog.ReadFirst(ctx, k.index.Files, s.domain)
+	first, withSeqno, firstErr := binlog.ReadFirst(ctx, k.index.Files, s.domain, k.index.Key)
 	if err = cmp.Or(err, firstErr); err != nil {
 		return gtid.Repair{}, err
 	}

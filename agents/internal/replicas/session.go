@@ -26,7 +26,8 @@ var errUnsuitable = errors.New("the server has no binary logs of the cluster")
 
 const (
 	variablesQuery = "SHOW GLOBAL VARIABLES WHERE Variable_name IN " +
-		"('log_bin', 'log_bin_index', 'datadir', 'wsrep_on', 'wsrep_gtid_mode', 'wsrep_gtid_domain_id', 'gtid_domain_id')"
+		"('log_bin', 'log_bin_index', 'datadir', 'wsrep_on', 'wsrep_gtid_mode', 'wsrep_gtid_domain_id', 'gtid_domain_id', " +
+		"'file_key_management_filename', 'file_key_management_filekey')"
 	statusQuery = "SHOW GLOBAL STATUS WHERE Variable_name IN ('wsrep_ready', 'wsrep_cluster_state_uuid', 'wsrep_last_committed', 'Binlog_commits', 'Slaves_connected')"
 )
 

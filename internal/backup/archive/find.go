@@ -40,7 +40,7 @@ func (h Archiver) FindStatements(ctx context.Context, text string, since time.Ti
 		err := binlog.ReadEvents(ctx, file, func(e binlog.Event) bool {
 			reader.ReadEvent(e)
 			return true
-		})
+		}, layout.Keys().LogKey())
 		if errors.Is(err, binlog.ErrUnreadable) {
 			unreadable = append(unreadable, err)
 		} else if err != nil {

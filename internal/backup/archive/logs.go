@@ -161,7 +161,7 @@ func (h Archiver) save(ctx context.Context, c catalog.Catalog, state server.LogS
 	if err != nil {
 		return err
 	}
-	if logs.Local, err = readLocalChanges(ctx, files[first:], state.Domain, c.CheckedUntil(h.Node, time.Now())); err != nil {
+	if logs.Local, err = readLocalChanges(ctx, files[first:], state.Layout, c.CheckedUntil(h.Node, time.Now())); err != nil {
 		return err
 	}
 	oldest, err := os.Stat(files[first])

@@ -23,10 +23,10 @@ type header struct {
 }
 
 // readHeaders returns the header of each file.
-func readHeaders(files []string, domain uint32) ([]header, error) {
+func readHeaders(files []string, domain uint32, keys ...[]byte) ([]header, error) {
 	headers := make([]header, len(files))
 	for i, file := range files {
-		r, err := binlog.Open(file, domain)
+		r, err := binlog.Open(file, domain, keys...)
 		if headers[i] = (header{number: binlog.Number(file), isUnreadable: true}); errors.Is(err, binlog.ErrUnreadable) {
 			continue
 		}
@@ -66,13 +66,14 @@ func firstUnbroken(headers []header, unsuitable time.Time) (first int, isAfterPa
 // readRange returns which transactions the binary logs have without a break, and the first file with them.
 // unsuitableSince is [catalog.Catalog.UnsuitableSince] for this node.
 func readRange(ctx context.Context, files []string, state server.LogState, unsuitableSince func(catalog.GTID) time.Time) (l catalog.Logs, first int, err error) {
-	headers, err := readHeaders(files, state.Domain)
+	key := state.Keys().LogKey()
+	headers, err := readHeaders(files, state.Domain, key)
 	if err != nil {
 		return l, 0, err
 	}
 	first, isAfterPause := firstUnbroken(headers, unsuitableSince(headers[0].from))
 	if first == len(files) {
-		return l, 0, errors.New("the newest binary log is encrypted or filtered; start the server with suitable options, see BINARY LOGS in man holdfast-backup")
+		return l, 0, errors.New("the newest binary log is encrypted with an unknown key, or filtered; start the server with suitable options, see BINARY LOGS in man holdfast-backup")
 	}
 	l = catalog.Logs{Cluster: state.Cluster, From: headers[first].from, To: headers[len(files)-1].from, Time: state.Time, Applied: state.Applied}
 	if state.Logged.Seqno > l.To.Seqno {
@@ -80,9 +81,9 @@ func readRange(ctx context.Context, files []string, state server.LogState, unsui
 	}
 	var oldest, newest binlog.Transaction
 	var errs [2]error
-	newest, l.Last, errs[0] = binlog.ReadLast(ctx, files[first:], state.Domain, math.MaxUint64)
+	newest, l.Last, errs[0] = binlog.ReadLast(ctx, files[first:], state.Domain, math.MaxUint64, key)
 	if l.Last.Seqno > 0 || isAfterPause || l.From.IsZero() {
-		oldest, l.First, errs[1] = binlog.ReadFirst(ctx, files[first:], state.Domain)
+		oldest, l.First, errs[1] = binlog.ReadFirst(ctx, files[first:], state.Domain, key)
 	}
 	if err := errors.Join(errs[:]...); err != nil {
 		return l, 0, err
@@ -112,13 +113,13 @@ func readRange(ctx context.Context, files []string, state server.LogState, unsui
 // be read.
 func LastPosition(ctx context.Context, l server.Layout, upTo catalog.GTID) catalog.Position {
 	files, _ := listLogs(l) // the next archive reports the error
-	_, last, _ := binlog.ReadLast(ctx, files, l.Domain, upTo.Seqno)
+	_, last, _ := binlog.ReadLast(ctx, files, l.Domain, upTo.Seqno, l.Keys().LogKey())
 	return last
 }
 
 // readLocalChanges returns which tables the node has changed only for itself, from a time on.
-func readLocalChanges(ctx context.Context, files []string, domain uint32, since time.Time) (catalog.LocalChanges, error) {
-	changes, err := binlog.ReadLocalChanges(ctx, files, domain, since)
+func readLocalChanges(ctx context.Context, files []string, l server.Layout, since time.Time) (catalog.LocalChanges, error) {
+	changes, err := binlog.ReadLocalChanges(ctx, files, l.Domain, since, l.Keys().LogKey())
 	if err != nil || len(changes) == 0 {
 		return catalog.LocalChanges{}, err
 	}

@@ -50,9 +50,9 @@ type Backup struct {
 	ServerStarted int64 // in seconds since 1970
 	Version       string
 
-	// What the backup cannot bring back, as lists for messages: the tables whose rows Galera does not
-	// replicate, and the key files of encrypted tables.
+	// Lists for messages: the tables whose rows Galera does not replicate, and the key files of encrypted tables.
 	Unreplicated, KeyFiles string
+	HasKeys                bool // the backup contains these files
 
 	Proof  Proof
 	Replay Replay
@@ -233,7 +233,7 @@ func readBackup(s Snapshot, tags map[string]string) (Backup, error) {
 	b := Backup{
 		ID: tags["id"], Base: tags["base"], Node: s.Hostname, Time: s.Time, Cluster: tags["cluster"],
 		LSN: tags["lsn"], Version: tags["version"], snapshots: []string{s.ID},
-		Unreplicated: unescape(tags["unreplicated"]), KeyFiles: unescape(tags["keys"]),
+		Unreplicated: unescape(tags["unreplicated"]), KeyFiles: unescape(tags["keys"]), HasKeys: tags["keys-stored"] != "",
 	}
 	var errs [6]error
 	var begun int64
@@ -259,7 +259,8 @@ func (b Backup) Tags() []string {
 	number := func(n int64) string { return strconv.FormatInt(n, 10) }
 	return tags("holdfast", b.Kind(), "id", b.ID, "base", b.Base, "begun", number(b.Begun.Unix()), "size", number(b.Size),
 		"cluster", b.Cluster, "seqno", number(b.Seqno), "gtid", b.GTID.String(), "last", b.Last.String(), "lsn", b.LSN,
-		"started", number(b.ServerStarted), "version", b.Version, "unreplicated", escape(b.Unreplicated), "keys", escape(b.KeyFiles))
+		"started", number(b.ServerStarted), "version", b.Version, "unreplicated", escape(b.Unreplicated), "keys", escape(b.KeyFiles),
+		"keys-stored", map[bool]string{true: "yes"}[b.HasKeys])
 }
 
 // Notes returns a sentence for each thing that the backup cannot bring back.
@@ -269,8 +270,8 @@ func (b Backup) Notes() []string {
 		notes = append(notes, "Galera does not replicate the rows of these tables, so the backup has only the rows that were written on "+
 			b.Node+" until then; convert the tables to InnoDB: "+b.Unreplicated)
 	}
-	if b.KeyFiles != "" {
-		notes = append(notes, "no backup contains the keys of encrypted tables, and no restore works without them; keep a copy outside of the cluster: "+b.KeyFiles)
+	if b.KeyFiles != "" && !b.HasKeys {
+		notes = append(notes, "the backup does not contain the keys of encrypted tables, and no restore works without them; keep a copy outside of the cluster: "+b.KeyFiles)
 	}
 	return notes
 }

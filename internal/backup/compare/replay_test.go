@@ -16,6 +16,7 @@ import (
 	"holdfast/internal/backup/scratch"
 	"holdfast/internal/backup/server"
 	"holdfast/internal/backup/store"
+	"holdfast/internal/mariadb/keyfile"
 	"holdfast/internal/program"
 	"holdfast/tests/executable"
 	"holdfast/tests/mariadbtest"
@@ -80,7 +81,7 @@ func restore(t *testing.T, chain []catalog.Backup) *scratch.Server {
 	t.Helper()
 	executable.Replace(t, "restic", `cp -a "$2/." "$4"`)
 	datadir := filepath.Join(mariadbtest.Directory(t), "restored")
-	_, err := scratch.RestoreChain(t.Context(), store.Store{}, chain, datadir)
+	_, err := scratch.RestoreChain(t.Context(), store.Store{}, chain, datadir, keyfile.Set{})
 	check(t, err)
 	s, err := scratch.Start(t.Context(), program.Runner{}, datadir)
 	check(t, err)

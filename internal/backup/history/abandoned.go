@@ -12,7 +12,7 @@ import (
 // IsAbandoned reports whether the archives show that a backup has transactions which the cluster has lost, as after a
 // forced bootstrap from a node that lacked them. It reads the newest archive of each node at the position of the backup,
 // and uses a directory for its files.
-func IsAbandoned(ctx context.Context, s Store, c catalog.Catalog, b catalog.Backup, directory string) (bool, error) {
+func IsAbandoned(ctx context.Context, s Store, c catalog.Catalog, b catalog.Backup, directory string, keys ...[]byte) (bool, error) {
 	if c = c.Usable(b); c.IsAbandoned(b.Seqno, b.Time) {
 		return true, nil
 	}
@@ -23,7 +23,8 @@ func IsAbandoned(ctx context.Context, s Store, c catalog.Catalog, b catalog.Back
 			continue
 		}
 		nodes = append(nodes, l.Node)
-		j := joiner{store: s, base: b, output: output{directory: directory}} // without other archives, only the backup can conflict
+		// Without other archives, only the backup can conflict.
+		j := joiner{store: s, keys: keys, base: b, output: output{directory: directory}}
 		source, err := j.open(ctx, l, b.Cursor())
 		if err == nil {
 			_, err = source.seek(ctx, b.Cursor())

@@ -16,8 +16,10 @@ import (
 )
 
 // Join writes the transactions that lead from a backup to a target into a directory, which it empties first. It
-// returns the errors of [catalog.Catalog.Route], also for a gap that is found only in the files.
-func Join(ctx context.Context, s Store, c catalog.Catalog, base catalog.Backup, target catalog.Target, directory string) (Result, error) {
+// returns the errors of [catalog.Catalog.Route], also for a gap that is found only in the files. keys are for encrypted logs.
+func Join(ctx context.Context, s Store, c catalog.Catalog, base catalog.Backup, target catalog.Target, directory string, keys ...[]byte) (
+	Result, error,
+) {
 	c = c.Usable(base)
 	var ignored []string
 	for { // each repetition has fewer transactions in its catalog
@@ -29,7 +31,7 @@ func Join(ctx context.Context, s Store, c catalog.Catalog, base catalog.Backup, 
 			return Result{}, err
 		}
 		j := joiner{store: s, catalog: c, base: base, target: target, output: output{directory: directory}, result: WithoutLogs(base, route)}
-		j.result.remarks = slices.Clone(ignored)
+		j.keys, j.result.remarks = keys, slices.Clone(ignored)
 		err = j.run(ctx, route.Segments)
 		d, k := defect{}, conflict{}
 		switch {
@@ -56,6 +58,7 @@ func appendRecent(list []binlog.Transaction, t binlog.Transaction) []binlog.Tran
 // joiner is one attempt to follow a route.
 type joiner struct {
 	store   Store
+	keys    [][]byte
 	catalog catalog.Catalog
 	base    catalog.Backup
 	target  catalog.Target
@@ -135,6 +138,7 @@ func (j *joiner) copySegment(ctx context.Context, segment catalog.Segment, isLas
 		if err := j.output.write(next.source, next.Transaction); err != nil {
 			return false, err
 		}
+		j.result.End = next.source.reader.PlaceAfter(next.Transaction)
 		next.source.advance()
 		if at.GTID.Seqno = next.position.Number; next.Seqno > 0 {
 			at.Last, j.recent = next.position, nil
@@ -161,7 +165,7 @@ func (j *joiner) open(ctx context.Context, l catalog.Logs, c catalog.Cursor) (*s
 		return j.sources[i], nil
 	}
 	s := &source{logs: l, store: j.store, directory: filepath.Join(j.output.directory, fmt.Sprint("archive", len(j.sources))), check: j.checkHistory}
-	j.sources = append(j.sources, s)
+	s.keys, j.sources = j.keys, append(j.sources, s)
 	at := j.base.Begun
 	if j.result.Last.Time.After(at) {
 		at = j.result.Last.Time

@@ -19,6 +19,8 @@ type Result struct {
 	Count int64
 	// Last is the last transaction, which is that of the backup if there is no later one.
 	Last binlog.Transaction
+	// End is the place after Last in the logs of its node; zero if Count is 0.
+	End binlog.Place
 	// Next is the transaction before which a target has ended the result; zero if there is none.
 	Next binlog.Transaction
 	// Until is the time whose newest state the store has.

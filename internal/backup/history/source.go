@@ -29,6 +29,7 @@ const filesAtOnce = 8
 type source struct {
 	logs      catalog.Logs
 	store     Store
+	keys      [][]byte
 	directory string
 	// check is called with the first transaction with a seqno that the cluster has written after each start of the server.
 	check func(s *source, t binlog.Transaction, started time.Time) error
@@ -88,7 +89,7 @@ func (s *source) beginsBefore(ctx context.Context, c catalog.Cursor) (catalog.GT
 	if err != nil {
 		return catalog.GTID{}, false, err
 	}
-	first, withSeqno, err := binlog.ReadFirst(ctx, []string{path}, s.logs.To.Domain)
+	first, withSeqno, err := binlog.ReadFirst(ctx, []string{path}, s.logs.To.Domain, s.keys...)
 	if errors.Is(err, binlog.ErrUnreadable) {
 		return catalog.GTID{}, false, nil
 	}
@@ -120,7 +121,7 @@ func (s *source) nextFile(ctx context.Context) error {
 		return err
 	}
 	s.names = s.names[1:]
-	if s.reader, err = binlog.Open(path, s.logs.To.Domain); errors.Is(err, binlog.ErrUnreadable) {
+	if s.reader, err = binlog.Open(path, s.logs.To.Domain, s.keys...); errors.Is(err, binlog.ErrUnreadable) {
 		if d.problem = err.Error(); s.read.GTID == s.logs.From && len(s.names) > 0 { // the tags begin after it
 			return s.nextFile(ctx)
 		}
@@ -136,7 +137,7 @@ func (s *source) nextFile(ctx context.Context) error {
 		return nil
 	}
 	d.from, d.problem = s.reader.From, "the binary log before "+filepath.Base(path)+" is damaged or missing"
-	if _, d.first, err = binlog.ReadFirst(ctx, []string{path}, s.logs.To.Domain); err != nil {
+	if _, d.first, err = binlog.ReadFirst(ctx, []string{path}, s.logs.To.Domain, s.keys...); err != nil {
 		return err
 	}
 	return d

@@ -92,7 +92,12 @@ func (h Maker) proveCopy(ctx context.Context, chain []catalog.Backup, use func(c
 	defer endServer(nil)
 	err := disk.WithSpace(ctx, h.Work, b.Room(), func(ctx context.Context) error {
 		defer context.AfterFunc(ctx, func() { endServer(context.Cause(ctx)) })()
-		m, err := scratch.RestoreChain(ctx, h.Store, chain, dir)
+		// Only the keys in the store outlive the nodes, so the proof uses no others.
+		keys, err := scratch.LoadKeys(ctx, h.Store, b, h.Work)
+		if err != nil {
+			return err
+		}
+		m, err := scratch.RestoreChain(ctx, h.Store, chain, dir, keys)
 		if err == nil {
 			s, err = scratch.Start(serverContext, h.Runner, dir)
 		}

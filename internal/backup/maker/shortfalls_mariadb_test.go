@@ -41,7 +41,7 @@ func TestRefusedRestores(t *testing.T) {
 	t.Run("another key", func(t *testing.T) {
 		writeKey("2")
 		defer writeKey("1")
-		n.check(t, n.restoreFiles(t, newest), true, "cannot be read: `shop`.`secret`", keys)
+		n.check(t, n.restoreFiles(t, newest), false) // with the key in the backup
 	})
 	t.Run("changes outside of replication", func(t *testing.T) {
 		n.Query(t, "SET GLOBAL wsrep_mode = ''; CREATE TABLE shop.other (id INT PRIMARY KEY); SET wsrep_on = 0; INSERT INTO shop.other VALUES (1)")
@@ -64,6 +64,12 @@ func TestRefusedRestores(t *testing.T) {
 		n.check(t, n.restoreTable(t, "refused", newest), true, id, "--accept-loss")
 		n.check(t, n.restoreTable(t, "accepted", restore.Point{AcceptsLoss: true}), false, "WARNING: the list of the backup store is not complete")
 		n.checkRows(t, "accepted", "1,2")
+	})
+	t.Run("a backup with another key", func(t *testing.T) {
+		writeKey("2")
+		defer writeKey("1")
+		n.Store.Environment = mariadbtest.NewRepository(t)
+		n.check(t, n.backUp(t), true, "cannot be used")
 	})
 	t.Run("the options of a stopped server", func(t *testing.T) {
 		n.Stop()

@@ -38,11 +38,22 @@ func (h Player) Join(ctx context.Context, c catalog.Catalog, base catalog.Backup
 		return history.WithoutLogs(base, route), err
 	}
 	h.Printf("reading the binary logs after %s from the store", base.GTID)
+	keys, err := h.LogKeys(ctx, base)
+	if err != nil {
+		return logs, err
+	}
 	err = disk.WithSpace(ctx, h.Work, 0, func(ctx context.Context) error {
-		logs, err = history.Join(ctx, h.Store, c, base, target, h.Directory(node.LogsDirectory))
+		logs, err = history.Join(ctx, h.Store, c, base, target, h.Directory(node.LogsDirectory), keys...)
 		return err
 	})
 	return logs, err
+}
+
+// LogKeys returns the keys with which the binary logs after a backup can be encrypted: its own, and that of this node.
+func (h Player) LogKeys(ctx context.Context, base catalog.Backup) ([][]byte, error) {
+	stored, err := scratch.LoadKeys(ctx, h.Store, base, h.Work)
+	layout, _ := h.Server.ReadLayout(ctx) // a machine that only restores files may have no server
+	return [][]byte{stored.LogKey(), layout.Keys().LogKey()}, err
 }
 
 // Load restores the last backup of a chain into a directory, starts a scratch server there, and applies the result of
@@ -52,7 +63,11 @@ func (h Player) Load(ctx context.Context, chain []catalog.Backup, logs history.R
 		h.Printf("%s", note)
 	}
 	h.Printf("restoring the backup %s to %s", chain[len(chain)-1].ID, directory)
-	if _, err := scratch.RestoreChain(ctx, h.Store, chain, directory); err != nil {
+	keys, err := scratch.LoadKeys(ctx, h.Store, chain[len(chain)-1], h.Work)
+	if err != nil {
+		return nil, err
+	}
+	if _, err := scratch.RestoreChain(ctx, h.Store, chain, directory, scratch.NewestKeys(keys)); err != nil {
 		return nil, err
 	}
 	s, err := scratch.Start(ctx, h.Runner, directory)

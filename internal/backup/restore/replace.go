@@ -16,6 +16,7 @@ import (
 	"holdfast/internal/backup/disk"
 	"holdfast/internal/backup/history"
 	"holdfast/internal/backup/node"
+	"holdfast/internal/backup/replay"
 	"holdfast/internal/backup/scratch"
 	"holdfast/internal/backup/server"
 	"holdfast/internal/backup/shortfall"
@@ -53,10 +54,11 @@ func (h Restorer) restoreData(ctx context.Context, kind datadir.Kind, o Options)
 		return err
 	}
 	l, err := h.Server.ReadLayout(ctx)
-	if err == nil {
-		err = s.ledger.Check(layoutShortfalls(s.backup(), l)...)
-	}
 	if err != nil {
+		return err
+	}
+	lacks, err := h.keyShortfalls(ctx, s.backup(), l)
+	if err = cmp.Or(err, s.ledger.Check(lacks...)); err != nil {
 		return err
 	}
 	if !o.Yes {
@@ -150,7 +152,11 @@ func (h Restorer) chooseNodeSource(ctx context.Context, p Point) (source, error)
 	}
 	s.catalog, s.ledger = catalog.Catalog{}, ledger
 	found := backupShortfalls(s.backup())
-	isAbandoned, err := history.IsAbandoned(ctx, h.Store, c, s.backup(), h.Directory(node.LogsDirectory))
+	keys, err := replay.Player{Host: h.Host}.LogKeys(ctx, s.backup())
+	if err != nil {
+		return s, err
+	}
+	isAbandoned, err := history.IsAbandoned(ctx, h.Store, c, s.backup(), h.Directory(node.LogsDirectory), keys...)
 	if isAbandoned {
 		found = append(found, shortfall.Shortfall{
 			Problem: "the backup " + s.backup().ID + " has transactions that the cluster has lost, as after a forced bootstrap, so this node would differ from the others",

@@ -196,7 +196,10 @@ func (h Restorer) load(ctx context.Context, s source, directory string) (*scratc
 	if err != nil {
 		return nil, "", err
 	}
-	if err := h.checkData(ctx, s, restored, logs); err != nil {
+	if err = h.checkData(ctx, s, restored, logs); err == nil && logs.Count > 0 {
+		err = scratch.WritePosition(directory, logs.End)
+	}
+	if err != nil {
 		return nil, "", cmp.Or(err, restored.Stop())
 	}
 	return restored, s.describe(logs), nil
@@ -237,13 +240,21 @@ func (h Restorer) readNewest(ctx context.Context) (catalog.Catalog, error) {
 	return archive.Archiver{Host: h.Host}.Update(ctx)
 }
 
-// restoreFiles restores the data into a directory, for any use. It does not delete the files that
-// mariadb-backup has added.
-func (h Restorer) restoreFiles(ctx context.Context, p Point, directory string) error {
+// requireEmpty returns an error unless a directory is empty, or does not exist.
+func requireEmpty(directory string) (isNew bool, err error) {
 	entries, err := os.ReadDir(directory)
-	isNew := errors.Is(err, fs.ErrNotExist)
+	isNew = errors.Is(err, fs.ErrNotExist)
 	if !filepath.IsAbs(directory) || err != nil && !isNew || len(entries) > 0 {
-		return fmt.Errorf("%s is not an empty or new directory with an absolute path; name a new one, such as /srv/restored", directory)
+		return false, fmt.Errorf("%s is not an empty or new directory with an absolute path; name a new one, such as /srv/restored", directory)
+	}
+	return isNew, nil
+}
+
+// restoreFiles restores the data into a directory, for any use. The files of mariadb-backup there describe the restored state.
+func (h Restorer) restoreFiles(ctx context.Context, p Point, directory string) error {
+	isNew, err := requireEmpty(directory)
+	if err != nil {
+		return err
 	}
 	s, err := h.chooseSource(ctx, p, h.newLedger(p), false)
 	if err != nil {

@@ -20,6 +20,8 @@ func (h Restorer) Restore(ctx context.Context, args []string, o Options) error {
 			return err
 		}
 		return h.restoreObjects(ctx, r, o.Point)
+	case "keys":
+		return h.restoreKeys(ctx, o.Point, args[1])
 	case "files":
 		return h.restoreFiles(ctx, o.Point, args[1])
 	}

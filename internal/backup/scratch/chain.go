@@ -15,6 +15,7 @@ import (
 	"holdfast/internal/backup/catalog"
 	"holdfast/internal/backup/server"
 	"holdfast/internal/backup/store"
+	"holdfast/internal/mariadb/keyfile"
 	"holdfast/internal/program"
 )
 
@@ -48,8 +49,8 @@ func removeFiles(datadir string, matches func(name string) bool) error {
 const incrementalDirectory = ".incremental"
 
 // RestoreChain loads the backups of a chain from the store, and prepares their data in datadir. It
-// returns the manifest of the last backup, which lists what the data must contain.
-func RestoreChain(ctx context.Context, s store.Store, chain []catalog.Backup, datadir string) (server.Manifest, error) {
+// returns the manifest of the last backup, which lists what the data must contain. keys follow from [LoadKeys].
+func RestoreChain(ctx context.Context, s store.Store, chain []catalog.Backup, datadir string, keys keyfile.Set) (server.Manifest, error) {
 	datadir, err := filepath.Abs(datadir)
 	if err != nil {
 		return server.Manifest{}, err
@@ -64,6 +65,9 @@ func RestoreChain(ctx context.Context, s store.Store, chain []catalog.Backup, da
 		err := s.Load(ctx, b.Snapshot(), directory)
 		if err == nil {
 			m, err = readManifest(directory)
+		}
+		if err == nil {
+			err = placeKeys(directory, datadir, keys)
 		}
 		if err == nil {
 			err = prepare(ctx, s.Runner, datadir, b.Version, args)

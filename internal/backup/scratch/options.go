@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"holdfast/internal/backup/server"
+	"holdfast/internal/mariadb/keyfile"
 	"holdfast/internal/program"
 )
 
@@ -65,7 +66,15 @@ func readSeal(datadir string) (*program.Seal, error) {
 	} else { // the nodes of a cluster have the same zone
 		seal.Readable = append(seal.Readable, localZone)
 	}
-	for _, path := range server.KeyFiles(values) {
+	keys, err := server.ReadKeys(filepath.Join(datadir, keysFile))
+	if err != nil && !errors.Is(err, os.ErrNotExist) { // a backup of 0.3 needs the files of this node
+		return nil, err
+	}
+	for _, path := range keyfile.Paths(values) {
+		if content, isStored := keys.Files[path]; isStored {
+			seal.Files[path] = content
+			continue
+		}
 		if seal.Files[path], err = os.ReadFile(path); err != nil {
 			return nil, fmt.Errorf("the key file %s cannot be read (%w), and the data of the backup are encrypted; the store does not have this file, so put your copy of it at this path",
 				path, errors.Unwrap(err))

@@ -12,6 +12,7 @@ import (
 	"holdfast/internal/backup/disk/disktest"
 	"holdfast/internal/backup/server"
 	"holdfast/internal/backup/store"
+	"holdfast/internal/mariadb/keyfile"
 	"holdfast/internal/program"
 	"holdfast/tests/executable"
 	"holdfast/tests/mariadbtest"
@@ -81,7 +82,7 @@ func TestIncrementalRestore(t *testing.T) {
 	}, now).Backups
 	datadir := filepath.Join(t.TempDir(), "restored")
 	disktest.Fill(t, datadir+".incremental", "other")
-	if m, err := RestoreChain(t.Context(), store.Store{}, chain, datadir); err != nil || len(m.Tables) != 1 || m.Tables[0] != "2" {
+	if m, err := RestoreChain(t.Context(), store.Store{}, chain, datadir, keyfile.Set{}); err != nil || len(m.Tables) != 1 || m.Tables[0] != "2" {
 		t.Errorf("%+v, %v; want the table of the second backup", m, err)
 	}
 	// Without the settings of the server, the scratch server refuses statements of the binary logs.

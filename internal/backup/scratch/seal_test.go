@@ -16,6 +16,7 @@ import (
 
 	"holdfast/internal/backup/server"
 	"holdfast/internal/backup/store"
+	"holdfast/internal/mariadb/keyfile"
 	"holdfast/internal/program"
 	"holdfast/tests/mariadbtest"
 )
@@ -148,7 +149,7 @@ func TestEncryption(t *testing.T) {
 		t.Errorf("a replayed table is not encrypted: %v", err)
 	}
 	check(t, os.Remove(keys))
-	_, err := RestoreChain(t.Context(), store.Store{}, s.chain, mariadbtest.Directory(t))
+	_, err := RestoreChain(t.Context(), store.Store{}, s.chain, mariadbtest.Directory(t), keyfile.Set{})
 	if text := fmt.Sprint(err); !strings.HasPrefix(text, "the key file "+keys+" cannot be read") || strings.Contains(text, "version") {
 		t.Errorf("without the key file: %s", text)
 	}
@@ -172,7 +173,7 @@ func TestLimits(t *testing.T) {
 	s.backUpChanges(t)
 	defer syscall.Umask(syscall.Umask(0o077))
 	datadir := filepath.Join(t.TempDir(), strings.Repeat("long ", 30)+"12:00")
-	m, err := RestoreChain(t.Context(), store.Store{}, s.chain, datadir)
+	m, err := RestoreChain(t.Context(), store.Store{}, s.chain, datadir, keyfile.Set{})
 	check(t, err)
 	restored, err := Start(t.Context(), program.Runner{}, datadir)
 	check(t, err)
@@ -183,12 +184,12 @@ func TestLimits(t *testing.T) {
 
 	// A failure is no reason to advise another version.
 	check(t, os.Truncate(filepath.Join(s.chain[0].Snapshot(), "ib_logfile0"), 100))
-	_, err = RestoreChain(t.Context(), store.Store{}, s.chain, t.TempDir())
+	_, err = RestoreChain(t.Context(), store.Store{}, s.chain, t.TempDir(), keyfile.Set{})
 	if text := fmt.Sprint(err); !strings.Contains(text, "ib_logfile0") || strings.Contains(text, "version") {
 		t.Errorf("a damaged redo log: %s", text)
 	}
 	s.chain[0].Version = "10.6.1"
-	if _, err = RestoreChain(t.Context(), store.Store{}, s.chain, t.TempDir()); !strings.Contains(fmt.Sprint(err), "MariaDB 10.6.1 made the backup") {
+	if _, err = RestoreChain(t.Context(), store.Store{}, s.chain, t.TempDir(), keyfile.Set{}); !strings.Contains(fmt.Sprint(err), "MariaDB 10.6.1 made the backup") {
 		t.Errorf("a backup of another version: %v", err)
 	}
 }

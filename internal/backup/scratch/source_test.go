@@ -14,6 +14,7 @@ import (
 	"holdfast/internal/backup/catalog"
 	"holdfast/internal/backup/server"
 	"holdfast/internal/backup/store"
+	"holdfast/internal/mariadb/keyfile"
 	"holdfast/internal/program"
 	"holdfast/tests/executable"
 	"holdfast/tests/mariadbtest"
@@ -68,7 +69,7 @@ func (s *source) backUpChanges(t *testing.T) {
 func (s *source) restore(t *testing.T) (*Server, server.Manifest) {
 	t.Helper()
 	datadir := filepath.Join(mariadbtest.Directory(t), "restored")
-	m, err := RestoreChain(t.Context(), store.Store{}, s.chain, datadir)
+	m, err := RestoreChain(t.Context(), store.Store{}, s.chain, datadir, keyfile.Set{})
 	check(t, err)
 	restored, err := Start(t.Context(), program.Runner{Background: true}, datadir)
 	check(t, err)

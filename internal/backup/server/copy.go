@@ -46,6 +46,9 @@ const mostCopyThreads = 4
 // Only at the end the server blocks its own commits. The other nodes do not wait for it meanwhile,
 // because it desyncs itself (MDEV-23080). So wsrep_desync is not needed here.
 func (c Client) CopyData(ctx context.Context, dir string, l Layout, b *catalog.Backup, base catalog.Backup) error {
+	if b.HasKeys = l.HasKeyFile; l.HasKeyFile && l.Keys().IsEmpty() {
+		return fmt.Errorf("no backup is usable without the keys of the server, but they cannot be read; put these files back: %s", b.KeyFiles)
+	}
 	before, err := c.ListNames(ctx, AllTables)
 	if err != nil {
 		return err
@@ -93,7 +96,7 @@ func (c Client) CopyData(ctx context.Context, dir string, l Layout, b *catalog.B
 	if err != nil {
 		return fmt.Errorf("copy the data of this server: %w", err)
 	}
-	if err := resolveKeyFiles(dir, l.Datadir); err != nil {
+	if err := errors.Join(resolveKeyFiles(dir, l.Datadir), WriteKeys(filepath.Join(dir, KeysFile), l.Keys())); err != nil {
 		return err
 	}
 	if err := readPosition(dir, l, b); err != nil {

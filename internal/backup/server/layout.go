@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"holdfast/internal/mariadb"
+	"holdfast/internal/mariadb/keyfile"
 	"holdfast/internal/mariadb/options"
 	"holdfast/internal/program"
 )
@@ -26,7 +27,12 @@ type Layout struct {
 	Domain  uint32 // of the transactions of the cluster
 	// HasKeyFile is true if the server has a file with the keys of encrypted tables.
 	HasKeyFile bool
+
+	keys *keyfile.Set // nil if there are none, or if they cannot be read
 }
+
+// Keys returns the keys of the server.
+func (l Layout) Keys() keyfile.Set { return *cmp.Or(l.keys, &keyfile.Set{}) }
 
 // Before an SST, the galera agent renames datadir, and moves the old binary logs to a subdirectory. The
 // new names end with the time.
@@ -78,6 +84,9 @@ func NewLayout(values map[string]string) (Layout, error) {
 	l := Layout{Datadir: resolveLinks(values["datadir"]), HasKeyFile: values["file_key_management_filename"] != ""}
 	if !filepath.IsAbs(l.Datadir) {
 		return l, errors.New("the configuration of the server has no datadir")
+	}
+	if keys, err := keyfile.Read(values); err == nil && !keys.IsEmpty() { // what needs them reports their lack
+		l.keys = &keys
 	}
 	for _, name := range options.DataDirectories() {
 		if resolveLinks(cmp.Or(options.Path(values, name), l.Datadir)) != l.Datadir {

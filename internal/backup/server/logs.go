@@ -55,8 +55,8 @@ func (c Client) ReadLogState(ctx context.Context) (s LogState, err error) {
 		return s, err
 	}
 	s.Cluster, s.Started = state.Cluster(), time.Unix(state.Source("").Started, 0)
-	if state.Values["encrypt_binlog"] == "ON" {
-		s.Obstacle = "it runs with encrypt_binlog"
+	if state.Values["encrypt_binlog"] == "ON" && s.Keys().LogKey() == nil {
+		s.Obstacle = "it runs with encrypt_binlog, and has no readable key file of the plugin file_key_management"
 	}
 	// This waits until the server has applied all transactions that were committed on other nodes.
 	// A node that has lost the others refuses, and may have the only copy of its last transactions.

@@ -3,11 +3,10 @@ package server
 import (
 	"context"
 	"fmt"
-	"path/filepath"
 	"slices"
-	"strings"
 
 	"holdfast/internal/mariadb"
+	"holdfast/internal/mariadb/keyfile"
 )
 
 // Omissions are what a backup of the server cannot bring back.
@@ -44,7 +43,7 @@ func (c Client) ReadOmissions(ctx context.Context) (Omissions, error) {
 	for _, row := range rows {
 		values[row[0]] = row[1]
 	}
-	o := Omissions{UnreplicatedTables: slices.Concat(tables...), KeyFiles: KeyFiles(values)}
+	o := Omissions{UnreplicatedTables: slices.Concat(tables...), KeyFiles: keyfile.Paths(values)}
 	if plugin := values["plugin"]; plugin != "" {
 		o.KeyFiles = append(o.KeyFiles, "the keys of the plugin "+plugin)
 	}
@@ -73,22 +72,4 @@ func (c Client) ListUnreadable(ctx context.Context) ([]string, error) {
 		return nil, fmt.Errorf("read a row of each table: %w", err)
 	}
 	return unreadable, nil
-}
-
-// KeyFiles returns the files of the plugin file_key_management, from the variables of a server.
-func KeyFiles(values map[string]string) []string {
-	var files []string
-	if file := values["file_key_management_filename"]; file != "" {
-		files = append(files, file)
-	}
-	// Without this prefix, the value is the password itself.
-	if file, ok := strings.CutPrefix(values["file_key_management_filekey"], "FILE:"); ok {
-		files = append(files, file)
-	}
-	for i, file := range files {
-		if !filepath.IsAbs(file) { // the server starts in datadir
-			files[i] = filepath.Join(values["datadir"], file)
-		}
-	}
-	return files
 }

@@ -12,6 +12,7 @@ import (
 	"holdfast/internal/backup/scratch"
 	"holdfast/internal/backup/shortfall"
 	"holdfast/internal/backup/store"
+	"holdfast/internal/mariadb/keyfile"
 	"holdfast/internal/program"
 	"holdfast/tests/mariadbtest"
 )
@@ -41,7 +42,7 @@ func (s servers) testScratchServer(t *testing.T) {
 	must(err)
 	c, err := repository.Read(ctx)
 	must(err)
-	_, err = scratch.RestoreChain(ctx, repository, c.Backups, directory+"/restored")
+	_, err = scratch.RestoreChain(ctx, repository, c.Backups, directory+"/restored", keyfile.Set{})
 	must(err)
 	restored, err := scratch.Start(ctx, program.Runner{}, directory+"/restored")
 	must(err)

@@ -6,13 +6,15 @@ import (
 	"holdfast/internal/binlog"
 	"holdfast/internal/cluster/state"
 	"holdfast/internal/gtid"
+	"holdfast/internal/mariadb/keyfile"
 )
 
 // FindTransaction implements [state.Source].
 func (Machine) FindTransaction(logs state.LogFiles, seqno int64) (gtid.Position, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), readTimeout)
 	defer cancel()
-	index := binlog.Index{Domain: logs.Domain}
+	keys, _ := keyfile.Read(logs.KeyVariables) // only encrypted logs need them, and their reader reports that
+	index := binlog.Index{Domain: logs.Domain, Key: keys.LogKey()}
 	if err := index.Load(logs.Index, logs.Datadir); err != nil {
 		return gtid.Position{}, err
 	}

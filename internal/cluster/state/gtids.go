@@ -11,7 +11,8 @@ import (
 // LogFiles names the binary logs of a server.
 type LogFiles struct {
 	Index, Datadir string
-	Domain         uint32 // of the transactions of the cluster
+	Domain         uint32            // of the transactions of the cluster
+	KeyVariables   map[string]string // name the key file of encrypted logs
 }
 
 // GTIDs is how a node has numbered one transaction.
@@ -59,9 +60,21 @@ func (o *Observation) gtids(seqno int64) *GTIDs {
 		return &g
 	}
 	domain, _ := strconv.ParseUint(row[3], 10, 32) // the server allows no other value
-	found, err := o.FindTransaction(LogFiles{Index: row[1], Datadir: row[2], Domain: uint32(domain)}, seqno)
+	found, err := o.FindTransaction(LogFiles{Index: row[1], Datadir: row[2], Domain: uint32(domain), KeyVariables: o.keyVariables()}, seqno)
 	if g.Number, g.Seqno = found.Number, found.Seqno; err != nil {
 		g.Error = err.Error()
 	}
 	return &g
+}
+
+// KeysQuery returns the names and values of the variables that name the key file of the server.
+const KeysQuery = "SHOW GLOBAL VARIABLES WHERE Variable_name IN ('datadir', 'file_key_management_filename', 'file_key_management_filekey')"
+
+func (o *Observation) keyVariables() map[string]string {
+	rows, _ := o.Query(KeysQuery, quickQuery) // then encrypted logs cannot be read, which has its own message
+	variables := map[string]string{}
+	for _, row := range rows {
+		variables[row[0]] = row[len(row)-1]
+	}
+	return variables
 }
