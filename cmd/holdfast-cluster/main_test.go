@@ -104,7 +104,7 @@ func TestDryRunPrintsEveryCommand(t *testing.T) {
 func TestShortestSettingsGiveTheClusterOfTheExample(t *testing.T) {
 	var shortest strings.Builder
 	for line := range strings.Lines(statetest.Example()) {
-		if regexp.MustCompile(`^(CLUSTER_NAME|NODES|ADDRESS|HACLUSTER_PASSWORD|FENCE_AGENT|FENCE_OPTIONS\w*)=`).MatchString(line) {
+		if regexp.MustCompile(`^(CLUSTER_NAME|NODES|ADDRESS|BACKUP_STORE|HACLUSTER_PASSWORD|FENCE_AGENT|FENCE_OPTIONS\w*)=`).MatchString(line) {
 			shortest.WriteString(line)
 		}
 	}

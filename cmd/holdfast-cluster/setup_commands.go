@@ -44,7 +44,7 @@ device with password_script, or add it to the file afterwards.`,
 		"READERS":                 flags.String("readers", "", "Floating `IPs` for reading, separated by commas."),
 		"HACLUSTER_PASSWORD_FILE": flags.String("password-file", "", "A `FILE` with the password of the user hacluster."),
 		"FENCE_AGENT":             flags.String("fence-agent", "", "The fence `AGENT`, or none for no fencing."),
-		"BACKUP_STORE":            flags.String("backup-store", "", "The `STORE` for the backups, such as sftp:USER@HOST:/PATH."),
+		"BACKUP_STORE":            flags.String("backup-store", "", "The `STORE` for the backups, such as sftp:USER@HOST:/PATH, or none."),
 		"BACKUP_PASSWORD_FILE":    flags.String("backup-password-file", "", "A `FILE` with the password that encrypts them; default "+config.BackupPasswordFile+"."),
 	}
 	flags.StringArrayVar(&fenceOptions, "fence-options", nil, "`OPTIONS` of the fence agent; with NODE: before them, only for that node.")
@@ -102,6 +102,7 @@ IPs and their constraints, and waits until all of them run. It loads the time
 zones into a new cluster. With BACKUP_STORE, it creates the store, and waits for
 the first proven backup. At the end, it shows what check finds, except for
 updates. The exit status is 1 for a problem, or if a part could not be checked.
+A new cluster needs a store, a backup.conf of your own, or BACKUP_STORE=none.
 
 In an existing cluster, it applies changed settings of Corosync, the fence
 devices, the agents and the floating IPs. If the cluster has another name or
@@ -157,6 +158,7 @@ tables, first rows, accounts, time zones or GTIDs that differ between nodes.
 A buffer pool that does not suit the machine, and a server without binary logs,
 are wrong, or a warning if your own option file asks for them. A problem of the
 backups is wrong. No backup store, no time zones and no metrics are warnings.
+Rows of encrypted tables in binary logs without encryption are wrong.
 
 Each node with a running server must follow Galera's views, and each floating IP
 with an early takeover must have a successor, if another node can run it. Both

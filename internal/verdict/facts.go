@@ -27,10 +27,11 @@ type Facts struct {
 	IsUnmanaged      bool   // the servers, or the floating IP for writing
 	Disabled         string // one of these resources, if an administrator has stopped it
 
-	Nodes       []NodeFacts
-	FloatingIPs []AddressFacts
-	Backup      *backupstatus.Status // the newest of all nodes; nil without holdfast-backup
-	Problems    []string             // further warnings, each with its remedy
+	Nodes          []NodeFacts
+	FloatingIPs    []AddressFacts
+	Backup         *backupstatus.Status // the newest of all nodes; nil without holdfast-backup
+	ExpectsBackups bool                 // the operator has not declined them
+	Problems       []string             // further warnings, each with its remedy
 }
 
 // NodeFacts are the state of a node in Pacemaker, and its report.

@@ -13,6 +13,10 @@ import (
 // longestCorosyncWait is more than Corosync waits for a lost node with the longest TOLERATED_PAUSE.
 const longestCorosyncWait = 70 * time.Second
 
+// NoBackups is the warning for a cluster in which holdfast-backup has never run.
+const NoBackups = "Holdfast makes no backups of this cluster; on every node, install the package holdfast-backup and set BACKUP_STORE, " +
+	"and then run: holdfast-cluster migrate. If you want no backups, set BACKUP_STORE=none"
+
 // judgement has the facts, and what follows from them for all decisions.
 type judgement struct {
 	Facts
@@ -50,6 +54,8 @@ func Judge(f Facts) Verdict {
 	if f.Backup != nil {
 		problems := f.Backup.Findings(f.Now)
 		v.BackupProblems, v.Warnings = len(problems), append(v.Warnings, problems...)
+	} else if f.ExpectsBackups {
+		v.BackupProblems, v.Warnings = 1, append(v.Warnings, NoBackups)
 	}
 	serving := fmt.Sprintf("Clients can commit at %s on %s", j.writer.Address, j.holder)
 	switch {

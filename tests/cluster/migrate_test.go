@@ -6,7 +6,6 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -85,6 +84,7 @@ func (f *fixture) checkMigration(t *testing.T, migrate func(commands string)) {
 	if err := f.runOnAllNodes(t.Context(), "sh", "-ec", findCommands(t, changelog, "/^HAND_OVER=/d")); err != nil {
 		t.Fatal(err)
 	}
+	f.runOnEachNode(t, "echo BACKUP_STORE=none >>"+settingsFile)
 	f.measurePlannedMove(t)
 	begin := time.Now()
 	migrate(findCommands(t, changelog, "holdfast-cluster migrate"))
@@ -96,8 +96,7 @@ func (f *fixture) checkMigration(t *testing.T, migrate func(commands string)) {
 	f.runAction(t, "db3", false, "migrate", "--dry-run")
 	f.runAction(t, "db3", false, "migrate")
 	f.waitClusterStatus(t, "db2", verdict.OK, "would survive")
-	// The remedy for a cluster without a store also ends with migrate.
-	found := regexp.MustCompile(`WARN +backup +Holdfast makes no backups.*`).ReplaceAllString(f.runCheck(t.Context(), "db1"), "")
+	found := f.runCheck(t.Context(), "db1")
 	if !strings.Contains(found, "the cluster has the configuration of the settings") || strings.Contains(found, "holdfast-cluster migrate") {
 		t.Errorf("check finds that the cluster is not migrated:\n%s", found)
 	}

@@ -50,6 +50,10 @@ func (l *Lab) Configure(ctx context.Context, node string, settings map[string]st
 		return fmt.Errorf("read the example settings of holdfast-cluster; install the package first: %w", err)
 	}
 	all := map[string]string{passwordSetting: haclusterPassword}
+	// A new cluster needs a store or this value, which releases before 0.4 refuse.
+	if strings.Contains(file, "\nBACKUP_STORE=\n") && strings.Contains(file, "write none") {
+		all["BACKUP_STORE"] = "none"
+	}
 	maps.Copy(all, settings)
 	if err := l.writeFile(ctx, node, strings.NewReader(overrideSettings(file, all)), settingsFile); err != nil {
 		return fmt.Errorf("write the settings file: %w", err)

@@ -80,6 +80,8 @@ func (t Task) requireSetup(o *state.Observation) step.Plan {
 	switch agent, conflict := plan.MissingFenceAgent(t.Settings, o), plan.Conflict(t.Settings, o); {
 	case conflict != "":
 		return step.One(step.Step{Err: config.Errorf("%s", conflict)})
+	case plan.MissingStore(t.Settings, o) != "":
+		return step.One(step.Step{Err: config.Errorf("%s", plan.MissingStore(t.Settings, o))})
 	case t.DryRun: // it also works on a machine that is no node, or not prepared
 	case !t.HasNode(t.Node):
 		return step.Failf("this machine, %s, is not in NODES; run holdfast-cluster setup on a node of NODES", t.Node)

@@ -47,6 +47,17 @@ func TestSetupPushesOnlyWhenAllNodesAreOnline(t *testing.T) {
 	w.expectEvents("push", "db1")
 }
 
+func TestNewClusterNeedsAStore(t *testing.T) {
+	t.Parallel()
+	w := newMachines(t, threeNodes, withFences+"BACKUP_STORE=\n")
+	w.operate(w.doAtOnce("prepare")...)
+	w.do("db1", "setup").fails("set it to a store, or to none")
+	w.expectEvents("setup", "")
+	w.node("db1").write(state.BackupSettingsFile, "RESTIC_REPOSITORY=/a")
+	w.do("db1", "setup").succeeds()
+	w.do("db2", "setup").succeeds()
+}
+
 func TestPrepareAndSetupAreRejected(t *testing.T) {
 	t.Parallel()
 	nodes := func(nodes string) func(*machine) { return func(m *machine) { m.configure(nodes, withFences) } }

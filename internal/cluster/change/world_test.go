@@ -103,6 +103,9 @@ func (w *world) configure(nodes, more string) {
 	}
 	var err error
 	text := fmt.Sprintf("CLUSTER_NAME=shop\nNODES=%q\nADDRESS=%s\nADDRESS_PREFIX=24\nHACLUSTER_PASSWORD=swordfish\n%s", list(words), floatingIP, more)
+	if !strings.Contains(more, "BACKUP_STORE=") {
+		text += "\nBACKUP_STORE=none\n"
+	}
 	w.settingsText = text
 	if w.settings, err = config.Parse(config.File, text, "db1"); err != nil {
 		w.t.Fatal(err)

@@ -9,6 +9,7 @@ import (
 	"holdfast/internal/cluster/state"
 	"holdfast/internal/mariadb/options"
 	"holdfast/internal/settings"
+	"holdfast/internal/verdict"
 )
 
 // applyOptions is the remedy for a server that runs with other options than prepare writes.
@@ -68,7 +69,8 @@ func (c *checker) checkBinaryLogs() {
 	case isOn == 0:
 		c.lacks("the server writes no binary logs, so a restore loses the writes since the last backup, and no replica can follow", "skip_log_bin", "disable_log_bin")
 	default:
-		c.okf("the server writes binary logs")
+		c.checkClearRows()
+		c.otherwise("the server writes binary logs")
 	}
 }
 
@@ -95,8 +97,11 @@ func (c *checker) checkBackupFiles() {
 	if c.wrong(conflict); len(files) > 0 {
 		c.wrongf("%s does not match the settings; run: holdfast-cluster prepare", files[0].Path)
 	}
+	if problem := plan.MissingStore(c.Settings, c.o); problem != "" { // only a warning, because the node may join an existing cluster
+		c.warnf("%s", problem)
+	}
 	if plan.HasLeftBackupFile(c.Settings, c.o) {
-		c.wrongf("BACKUP_STORE is empty, but the backups go on with %s; on every node, delete that file to end them, or its first two lines to keep them", state.BackupSettingsFile)
+		c.wrongf("BACKUP_STORE names no store, but the backups go on with %s; on every node, delete that file to end them, or its first two lines to keep them", state.BackupSettingsFile)
 	}
 }
 
@@ -109,8 +114,10 @@ func (c *checker) checkBackups() {
 		c.wrongf("there is no proven backup (tested by a restore); run: holdfast-cluster setup")
 	case status == nil && c.o.Exists(state.BackupSettingsFile):
 		c.wrongf("%s exists, but holdfast-backup has not run on any node; for the reason, run: holdfast-backup status", state.BackupSettingsFile)
+	case status == nil && c.Backup.IsDeclined:
+		c.okf("Holdfast makes no backups, because BACKUP_STORE is none")
 	case status == nil:
-		c.warnf("Holdfast makes no backups of this cluster; on every node, install the package holdfast-backup and set BACKUP_STORE, and then run: holdfast-cluster migrate")
+		c.warnf("%s", verdict.NoBackups)
 	default:
 		for _, finding := range status.Findings(c.o.Now()) {
 			c.wrongf("%s; see holdfast-backup status", finding)

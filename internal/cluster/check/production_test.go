@@ -49,8 +49,18 @@ func TestSizes(t *testing.T) {
 
 func TestWhatProductionNeeds(t *testing.T) {
 	noLogs := prints("SELECT @@GLOBAL.log_bin", "0\n")
+	encrypted := func(flags string) func(*machine) {
+		return prints("INNODB_TABLESPACES_ENCRYPTION", "shop/t\t"+flags+"\n")
+	}
+	oldestLog := func(event string) func(*machine) {
+		return all(prints("SHOW BINARY LOGS", "db1.000001\t400\n"), prints("SHOW BINLOG EVENTS", "db1.000001\t256\t"+event+"\n"))
+	}
 	checkRows(t, "logs", []row{
 		{"not applied", "", noLogs, "the server writes no binary logs, so a restore loses the writes since the last backup, and no replica can follow; " + prepareAndRestart},
+		{"encrypted tables", "", encrypted("0\t1"), "in clear, such as those of shop/t; add encrypt_binlog=ON"},
+		{"keys of a service", "", encrypted("0\t0"), "WARN keep the logs on an encrypted volume"},
+		{"older logs", "", all(encrypted("1\t1"), oldestLog("Gtid_list")), "have rows in clear, such as db1.000001; on every node"},
+		{"encrypted logs", "", all(encrypted("1\t1"), oldestLog("Start_encryption")), ""},
 		{"chosen", "", all(noLogs, sets("skip-log-bin")), "WARN remove skip_log_bin from " + statetest.LaterFile},
 	})
 	checkRows(t, "zones", []row{{"none", "", prints("SELECT CONVERT_TZ", "0\n"), "WARN the server has no time zones"}})
@@ -60,12 +70,13 @@ func TestWhatProductionNeeds(t *testing.T) {
 	})
 	onPeer := func(s *backupstatus.Status) func(*machine) { return func(m *machine) { m.Peers["db3"].Backup = s } }
 	checkRows(t, "backup", []row{
-		{"no store", "", nil, "WARN Holdfast makes no backups of this cluster"},
+		{"no store", "BACKUP_STORE=", nil, "WARN Holdfast makes no backups of this cluster"},
+		{"no backups wanted", "BACKUP_STORE=none", nil, ""},
 		{"not prepared", withStore, nil, "backup.password does not match the settings; run: holdfast-cluster prepare\nthere is no proven backup"},
 		{"store removed from the settings", "", all(backedUp(time.Hour), func(m *machine) {
 			files, _ := plan.BackupFiles(statetest.Settings(t, lines(withStore)...), m.Observe())
 			m.Write(files[1].Path, files[1].Text)
-		}), "BACKUP_STORE is empty, but the backups go on"},
+		}), "BACKUP_STORE names no store, but the backups go on"},
 		{"never run", "", writes(state.BackupSettingsFile, "RESTIC_REPOSITORY=/a"), "holdfast-backup has not run on any node"},
 		{"too old", "", backedUp(72 * time.Hour), "the newest proven backup (tested by a restore) is too old: 3 days"},
 		{"a new node", "", all(backedUp(time.Hour), onPeer(nil)), "WARN db3 has not read a backup"},

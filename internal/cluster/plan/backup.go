@@ -88,3 +88,11 @@ func compareOwnBackupFile(b config.Backup, o *state.Observation) string {
 	}
 	return comparePassword(b, o)
 }
+
+// MissingStore returns why a new cluster must not be set up with these settings, or "".
+func MissingStore(s config.Settings, o *state.Observation) string {
+	if s.Backup.Store != "" || s.Backup.IsDeclined || o.Corosync().IsCluster() || o.Exists(state.BackupSettingsFile) {
+		return ""
+	}
+	return "BACKUP_STORE is empty, so the cluster would have no backups; on every node, set it to a store, or to none if you want no backups"
+}

@@ -23,6 +23,7 @@ type Reading struct {
 	Cluster                             state.Cluster
 	Reports                             map[string]state.Report
 	Problems                            []string
+	ExpectsBackups                      bool
 	// Greet connects to a server. The port is 0 if no server has reported it.
 	Greet func(address string, port int) (state.Greeting, error)
 }
@@ -30,7 +31,7 @@ type Reading struct {
 // Status returns the status, without the last incident.
 func (r Reading) Status() Status {
 	f := verdict.Facts{Now: r.Now, Observer: r.Node, IsPacemakerSilent: r.IsPacemakerSilent, IsCorosyncSilent: r.IsCorosyncSilent, CorosyncSilence: r.CorosyncSilence}
-	f.LinkProblem = r.LinkProblem
+	f.LinkProblem, f.ExpectsBackups = r.LinkProblem, r.ExpectsBackups
 	s := Status{Nodes: []Node{}}
 	if !r.IsPacemakerSilent {
 		r.addFacts(&f)

@@ -36,7 +36,7 @@ func Read(o *state.Observation) Status {
 		func() { takeover = TakeoverProblems(o, mayLackSuccessor(o)) },
 		func() { settings = settingProblems(o) },
 		func() { incident, noIncident = lastIncident(o, 5*time.Second) })
-	r.Problems = append(takeover, settings...)
+	r.Problems, r.ExpectsBackups = append(takeover, settings...), config.ExpectsBackups(o.Read(config.File), o.Node)
 	s := r.Status()
 	s.Incident, s.noIncident = incident, noIncident
 	return s

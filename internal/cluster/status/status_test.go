@@ -193,6 +193,8 @@ func TestVerdict(t *testing.T) {
 		{"silent holder", func(m *machine) {
 			m.Peers["db2"] = &state.Report{Node: "db2", ServerError: "the server does not answer", IsServerSilent: true}
 		}, 2, cannot + "on db2, the server does not answer.", ""},
+		{"no backups", func(m *machine) { m.Write(config.File, statetest.Example("BACKUP_STORE=")); m.CopyToPeers() },
+			1, safe, "Warning: Holdfast makes no backups"},
 		{"read-only holder", func(m *machine) { m.Peers["db2"].Server.IsReadOnly = true }, 2, cannot + "on db2, the server is read-only.", ""},
 		{"holder is not ready", func(m *machine) { m.Peers["db2"].Server.IsReady, m.Peers["db2"].Server.State = false, "Joining" }, 2, cannot + "on db2, the server is not a synced member of the primary component (Joining).", ""},
 		{"demoted holder", func(m *machine) { m.Nodes["db2"].Role = "Unpromoted"; delete(m.Peers, "db2") }, 2, cannot + "on db2, the server is not promoted.", ""},

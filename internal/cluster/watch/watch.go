@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"holdfast/internal/atomicfile"
+	"holdfast/internal/cluster/config"
 	"holdfast/internal/cluster/host"
 	"holdfast/internal/cluster/peers"
 	"holdfast/internal/cluster/state"
@@ -42,6 +43,9 @@ type watcher struct {
 	alerter   *alerter
 	echoed    time.Time // when Corosync last delivered a pulse
 	summary   string    // the last one in the log
+
+	settings       string // the text from which expectsBackups follows
+	expectsBackups bool
 }
 
 // Run watches until ctx ends.
@@ -95,6 +99,10 @@ func (w *watcher) observe(ctx context.Context) status.Published {
 		w.echoed = begin
 	}
 	r.CorosyncSilence, r.LinkProblem = begin.Sub(w.echoed), w.Observe().LinkProblem()
+	if text := w.Read(config.File); text != w.settings {
+		w.settings, w.expectsBackups = text, config.ExpectsBackups(text, w.Node)
+	}
+	r.ExpectsBackups = w.expectsBackups
 	isLate := !round.IsComplete
 	for _, pulse := range round.Pulses {
 		if report := (state.Report{}); json.Unmarshal(pulse, &report) == nil {

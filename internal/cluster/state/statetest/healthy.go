@@ -34,10 +34,10 @@ const (
 	DefaultCluster = "cluster_name: debian\nnode {\nname: node1\nring0_addr: 127.0.0.1\n}"
 )
 
-// Example returns the example of the settings, with other lines. KEY without a value deletes its line.
+// Example returns the example of the settings without backups, and with other lines. KEY without a value deletes its line.
 func Example(lines ...string) string {
 	all := slices.DeleteFunc(strings.Split(packaging.ClusterSettings, "\n"), func(line string) bool { return line == "" || line[0] == '#' })
-	for _, line := range lines {
+	for _, line := range append([]string{"BACKUP_STORE=none"}, lines...) {
 		key, _, hasValue := strings.Cut(line, "=")
 		if all = slices.DeleteFunc(all, func(old string) bool { return strings.HasPrefix(old, key+"=") }); hasValue {
 			all = append(all, line)
@@ -118,6 +118,7 @@ func newHealthy(t testing.TB) *Machine {
 		"timedatectl": "yes\n", "apt-get": "", "Package-Blacklist": "galera-\nmariadb-\n", "crmbridge history": "[]",
 		"SHOW GRANTS": "GRANT ALL PRIVILEGES ON *.* TO `mysql`@`localhost` IDENTIFIED VIA unix_socket\n",
 		"SELECT @@GLOBAL.innodb_buffer_pool_size": "134217728\n", "SELECT @@GLOBAL.log_bin": "1\n", "SELECT CONVERT_TZ": "1\n",
+		"INNODB_TABLESPACES_ENCRYPTION":           "",
 		"SELECT @@GLOBAL.innodb_flush_log_at_trx": "1\n", "SELECT @@GLOBAL.wsrep_notify_cmd": "/usr/lib/holdfast/notify\n",
 		"information_schema.TABLES": "shop.orders\tInnoDB\nshop.orders\tPRI\n", state.EventsQuery: "\tOFF\n",
 		"dpkg-query":       "galera-4\t26.4.23-0+deb12u1\nholdfast-agents\t0.2\nmariadb-server\t1:10.11.14-0+deb12u2\npacemaker:amd64\t2.1.5-1\n",
