@@ -26,7 +26,7 @@ var layers = [][]string{
 	{"ocf", "cib", "packaging", "internal/program", "internal/proc", "internal/atomicfile", "internal/flock", "internal/stall", "internal/account", "internal/settings", "internal/sqltext", "internal/cli"},
 	{"internal/wsrep", "internal/fitness", "internal/link", "internal/bootstrap", "internal/nodestate", "internal/findings",
 		"internal/verdict", "internal/slo", "internal/certificate", "internal/commitmark", "internal/movesignal", "internal/gtid",
-		"internal/backupstatus",
+		"internal/backupstatus", "internal/eventstate",
 		"internal/ddl"},
 	{"internal/pacemaker", "internal/mariadb", "internal/binlog", "internal/rowsum", "internal/ping", "internal/qb", "internal/corosync", "agents/internal"},
 }

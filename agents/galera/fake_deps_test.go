@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"holdfast/agents/internal/admission"
 	"holdfast/internal/mariadb"
 	"holdfast/internal/pacemaker"
 	"holdfast/internal/wsrep"
@@ -276,6 +277,8 @@ func (f *fakeHost) Group(name string) bool       { return !f.n.missing["group "+
 func (f *fakeHost) PublishSocket(string) error { return nil }
 func (f *fakeHost) BadLink() string            { return f.n.badLink }
 func (f *fakeHost) NotifyService() error       { return nil }
+
+func (f *fakeHost) Closure(context.Context) *admission.Closure { return nil }
 
 func (f *fakeHost) MembershipTimeout(context.Context) (time.Duration, error) {
 	if f.n.s.membershipTimeout < 0 {

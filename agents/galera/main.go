@@ -16,6 +16,7 @@ import (
 	"holdfast/agents/internal/badlink"
 	"holdfast/agents/internal/degraded"
 	"holdfast/agents/internal/disk"
+	"holdfast/agents/internal/floating"
 	"holdfast/agents/internal/lease"
 	"holdfast/agents/internal/longpoll"
 	"holdfast/agents/internal/monitor"
@@ -82,6 +83,21 @@ func (localHost) BadLink() string { return badlink.Read() }
 // PublishSocket implements [system.Host].
 func (localHost) PublishSocket(socket string) error {
 	return admission.Server{Directory: lease.Directory}.SetSocket(socket)
+}
+
+// Closure implements [system.Host].
+func (localHost) Closure(ctx context.Context) *admission.Closure {
+	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
+	defer cancel()
+	state, err := pacemaker.New().CIB(ctx)
+	if err != nil { // holdfast-takeover.service corrects this
+		return &admission.Closure{MustWait: true, IsReadOnly: admission.Server{Directory: lease.Directory}.IsSingleWriter()}
+	}
+	c := floating.Read(state)
+	if len(c.Writers()) == 0 {
+		return nil
+	}
+	return &admission.Closure{MustWait: c.FreshReads, IsReadOnly: c.SingleWriter}
 }
 
 // MembershipTimeout implements [system.Host].

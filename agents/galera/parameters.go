@@ -94,6 +94,9 @@ func clusterParameters() []ocf.Parameter {
 		{Name: "fresh_reads", Type: ocf.Boolean, Default: "true", Short: "Let reads on every node see all acknowledged writes",
 			Long: "On each node without the floating IP for writing, holdfast-takeover.service sets wsrep_sync_wait=7, so that a statement " +
 				"waits until the server has caught up. With false, reads there are faster, and can miss acknowledged writes."},
+		{Name: "single_writer", Type: ocf.Boolean, Default: "false", Short: "Refuse writes on the nodes without the floating IP",
+			Long: "With true, the server of each node without the floating IP for writing runs with read_only, " +
+				"so that an address for reading makes no second writer. Set it only when all nodes have Holdfast 0.4 or later."},
 		{Name: "short_wait", Type: ocf.Boolean, Default: "true", Short: "Exclude a dead server sooner",
 			Long: "If the server of a peer dies, the monitor lowers evs.suspect_timeout for a moment, so that commits continue sooner. " +
 				"With false, commits wait for the whole evs.suspect_timeout."},

@@ -31,6 +31,8 @@ const (
 	silenceLimit = 5 * time.Second
 )
 
+const deniedAdvice = "see ONE WRITER in ocf_holdfast_IPaddr2(7)"
+
 // waitError means that the rules do not allow the address yet.
 type waitError struct {
 	value string // of the attribute nodestate.Waiting
@@ -111,17 +113,22 @@ func (a *agent) admit(ctx context.Context, req *ocf.Request, s settings, now *si
 	}
 	defer a.admission.Lock(ctx)()
 	var err error
+	hasWaits := a.admission.HasWaits()
 	if isWriter {
 		if lag != nil {
 			_ = a.admission.BeginTenure() // if /run is full, the service does not end the waits at all
 		}
-		err = a.prepareSessions(ctx, lag != nil)
+		if err = a.prepareSessions(ctx, lag != nil); err == nil {
+			err = a.acceptWrites(ctx, req)
+		}
 	} else if now.FreshReads && !a.hasAddressForWriting(ctx, now.Configuration) {
 		err = a.prepareSessions(ctx, true)
 	}
 	switch {
+	case admission.IsDenied(err) && hasWaits && (!isWriter || !a.admission.RefusesWrites()):
+		req.Log.Warn("the server denies the account of the agent, so each statement of its clients waits; "+deniedAdvice, "error", err)
 	case admission.IsDenied(err):
-		req.Log.Warn("the server denies the account of the agent, so clients may read old data; see ONE WRITER in ocf_holdfast_IPaddr2(7)", "error", err)
+		return waitForServer(fmt.Errorf("the server denies the account of the agent; %s: %w", deniedAdvice, err))
 	case err != nil:
 		return waitForServer(err)
 	case isWriter && lag != nil:
@@ -173,6 +180,26 @@ func (a *agent) prepareSessions(ctx context.Context, mustWait bool) error {
 	}
 	_, err = conn.SignalServing("")
 	return admission.UnlessRefusal(err)
+}
+
+// acceptWrites ends the read_only of a node without the floating IP. If the server is busy, the service does that with its own
+// session. The caller has the lock of the server.
+func (a *agent) acceptWrites(ctx context.Context, req *ocf.Request) error {
+	if !a.admission.RefusesWrites() {
+		return nil
+	}
+	ctx, cancel := limitWait(ctx, a.serverTimeout)
+	defer cancel()
+	conn, err := a.admission.Open(ctx)
+	if err == nil {
+		defer conn.Close()
+		err = conn.AcceptWrites()
+	}
+	if err != nil && !admission.IsDenied(err) {
+		req.Log.Info("the server is still read-only; holdfast-takeover.service tries again", "error", err)
+		return nil
+	}
+	return err
 }
 
 // hasAddressForWriting reports whether this node is the holder.

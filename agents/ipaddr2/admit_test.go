@@ -6,6 +6,7 @@ package main
 
 import (
 	"os"
+	"strings"
 	"testing"
 	"time"
 
@@ -108,4 +109,51 @@ func ageWait(t *testing.T) {
 	if err := os.Chtimes(lease.WaitFile("/run/holdfast/db2", "vip"), time.Time{}, time.Now().Add(-time.Hour)); err != nil {
 		t.Fatal(err)
 	}
+}
+
+// A server that denies the agent gets clients only if they wait.
+func TestDeniedAgent(t *testing.T) {
+	t.Parallel()
+	for name, hasWaits := range map[string]bool{"sessions wait": true, "sessions do not wait": false} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			c := newDrainCluster(t, floatingIP)
+			db1 := c.nodes[0]
+			if err := db1.admission().SetFreshReads(hasWaits); err != nil {
+				t.Fatal(err)
+			}
+			db1.run(t, ocf.Success, "stop")
+			c.query(t, "ALTER USER CURRENT_USER() ACCOUNT LOCK")
+			if out := db1.run(t, ocf.Success, "start"); !strings.Contains(out, "denies the account") {
+				t.Errorf("the start has logged %q", out)
+			}
+			if got := hasAddress(t, "eth0", floatingIP+"/24"); got != hasWaits {
+				t.Errorf("the node has the address: %v", got)
+			}
+		})
+	}
+}
+
+// The sessions of the holder end before it refuses writes, and the operator's read_only stays.
+func TestSingleWriter(t *testing.T) {
+	t.Parallel()
+	c := newDrainCluster(t, floatingIP)
+	db1 := c.nodes[0]
+	if err := db1.admission().SetSingleWriter(true); err != nil {
+		t.Fatal(err)
+	}
+	check := func(action, want string) {
+		t.Helper()
+		db1.run(t, ocf.Success, action)
+		if got := c.query(t, "SELECT CONCAT(@@read_only) IN ('1', 'ON')"); got != want {
+			t.Errorf("after %s, read_only is %s, want %s", action, got, want)
+		}
+	}
+	c.open(t, "192.168.144.1:3307")
+	check("stop", "1")
+	c.waitSessions(t, 0, "TRUE")
+	check("start", "0")
+	c.query(t, "SET GLOBAL read_only=ON")
+	check("stop", "1")
+	check("start", "1")
 }

@@ -15,6 +15,9 @@ import (
 // balancerDelay is the time in which a load balancer learns that the address is gone. Until then, it opens sessions here.
 const balancerDelay = 50 * time.Millisecond
 
+// readOnlyPatience is how long the clients wait for the old holder to become read-only. It takes a millisecond, unless a write runs.
+const readOnlyPatience = 50 * time.Millisecond
+
 // endSessions ends the sessions that came through the address, which was removed at the given time. ended are its
 // connections. It only logs errors: a failed stop would get the node fenced, and the service ends the sessions later.
 func (a *agent) endSessions(ctx context.Context, req *ocf.Request, ended []connection, removed time.Time) {
@@ -47,7 +50,10 @@ func (a *agent) endWriterSessions(ctx context.Context, removed time.Time) error 
 	if a.admission.HasFreshReads() {
 		err = conn.SetWaits(true)
 	}
-	return errors.Join(err, conn.EndWriterSessions(ctx))
+	if err = errors.Join(err, conn.EndWriterSessions(ctx)); err == nil && a.admission.IsSingleWriter() {
+		_ = conn.RefuseWrites(readOnlyPatience) // the service tries again, and reports an error
+	}
+	return err
 }
 
 func (a *agent) endSessionsOf(ctx context.Context, ended []connection) error {

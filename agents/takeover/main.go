@@ -38,6 +38,7 @@ func run() error {
 	go receiveViews(listeners[0], s.views, s.sessions.check)
 	go s.sessions.run(ctx)
 	go checkLogsForReplicas(ctx, s.sessions)
+	go keepEvents(ctx, s.sessions)
 	var links sync.WaitGroup
 	links.Go(func() { s.links.run(ctx) })
 	go watchCorosync(ctx, s.silences)

@@ -17,6 +17,8 @@ const (
 	catchUpTimeout = 35 * time.Second
 	// listenPoll is the time between two attempts to connect to a server that starts.
 	listenPoll = 50 * time.Millisecond
+	// The server applies nothing while read_only waits for a long write, so that wait is short and rare.
+	readOnlyPatience, readOnlyPause = 200 * time.Millisecond, 3 * time.Second
 )
 
 // sessionKeeper keeps the sessions of the server in line with the addresses of this node. The agent does that when it
@@ -29,6 +31,7 @@ type sessionKeeper struct {
 	isStarting    bool                                   // it did not listen yet at the last check
 	requests      chan chan struct{}                     // each is closed after the next check
 	signal        movesignal.Signal                      // the last one with which the server has served
+	readOnlyAfter time.Time                              // the next attempt to make the server read-only
 	problem       lastMessage
 }
 
@@ -88,23 +91,28 @@ func (k *sessionKeeper) run(ctx context.Context) {
 func (k *sessionKeeper) adjust(ctx context.Context, hasCaughtUp func() bool) (isBehind bool) {
 	k.isStarting = false
 	c, server := k.configuration.Load(), k.database.Server
-	if !server.IsFormerWriter() && (c == nil || len(c.Resources) == 0 && !server.HasWaits()) {
+	if !server.IsFormerWriter() && (c == nil || len(c.Resources) == 0 && !server.HasWaits() && !server.RefusesWrites()) {
 		return false
 	}
 	err := k.database.use(ctx, admission.Timeout, func(ctx context.Context, conn *admission.Conn) error {
 		defer server.Lock(ctx)()
 		var err error
+		var isHolder bool
 		if c != nil {
 			addresses, observeErr := observeAddresses(c.Writers())
 			if observeErr != nil {
 				return observeErr
 			}
 			mustWait := decide.MustWait(addresses, c.FreshReads && len(c.Resources) > 0, server.HasWaits() && !hasCaughtUp())
-			isBehind = mustWait && decide.IsHolder(addresses)
+			isHolder = decide.IsHolder(addresses)
+			isBehind = mustWait && isHolder
 			err = errors.Join(server.SetFreshReads(c.FreshReads), conn.SetWaits(mustWait))
 		}
 		if server.IsFormerWriter() {
 			err = errors.Join(err, conn.EndWriterSessions(ctx))
+		}
+		if c != nil {
+			err = errors.Join(err, k.adjustWrites(ctx, conn, c, isHolder))
 		}
 		var signalErr error
 		k.signal, signalErr = conn.SignalServing(k.signal)
@@ -117,6 +125,31 @@ func (k *sessionKeeper) adjust(ctx context.Context, hasCaughtUp func() bool) (is
 		k.problem.printf("could not check the sessions of the server: %v", err)
 	}
 	return isBehind
+}
+
+func hasWriters(c *floating.Configuration) bool { return c != nil && len(c.Writers()) > 0 }
+
+// adjustWrites leaves the events, and with single_writer all writes of applications, to the holder.
+func (k *sessionKeeper) adjustWrites(ctx context.Context, conn *admission.Conn, c *floating.Configuration, isHolder bool) error {
+	server, isSingle := k.database.Server, c.SingleWriter && hasWriters(c)
+	err := server.SetSingleWriter(isSingle)
+	if hasWriters(c) {
+		err = errors.Join(err, conn.ObserveScheduler(ctx, isHolder))
+	}
+	if isHolder { // the agent may be about to end its sessions, which must not get an error before
+		k.readOnlyAfter = time.Now().Add(2 * tick)
+	}
+	switch {
+	case isHolder || !isSingle:
+		return errors.Join(err, conn.AcceptWrites())
+	case server.IsFormerWriter() || time.Now().Before(k.readOnlyAfter):
+		return err
+	}
+	refusalErr := conn.RefuseWrites(readOnlyPatience)
+	if refusalErr != nil {
+		k.readOnlyAfter = time.Now().Add(readOnlyPause)
+	}
+	return errors.Join(err, refusalErr)
 }
 
 func observeAddresses(resources []floating.Resource) ([]decide.Address, error) {

@@ -33,7 +33,7 @@ a name that has a dot in backquotes, and in single quotes for the shell.
 its sequences, views, routines and events, but no accounts or privileges. The
 database must be empty, or must not exist. With --as, the restored objects use
 the new database in place of the original one, and the events are disabled. The
-output names each object that is changed. An event runs on at most one node.
+output names each object that is changed. Events run with the floating IP.
 You can repeat both commands after a failure or an interruption.
 
 "restore cluster" replaces the data of the whole cluster. First, the data are
@@ -144,7 +144,8 @@ func checkRestoreArguments(c *cobra.Command, args []string) error {
 func suggestRestoreArguments(c *cobra.Command, args []string, word string) ([]string, cobra.ShellCompDirective) {
 	switch {
 	case len(args) == 0:
-		return []string{string(datadir.WholeCluster), string(datadir.ThisNode), "database", "table", "files", "keys"}, cobra.ShellCompDirectiveNoFileComp
+		kinds := []string{string(datadir.WholeCluster), string(datadir.ThisNode), "database", "table", "files", "keys"}
+		return kinds, cobra.ShellCompDirectiveNoFileComp
 	case args[0] == "files", args[0] == "keys":
 		return cli.SuggestDirectories(c, args, word)
 	}

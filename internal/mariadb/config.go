@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 
 	"holdfast/internal/mariadb/options"
@@ -33,6 +34,10 @@ type Config struct {
 
 	WsrepOff       bool // wsrep_on=OFF
 	SkipNetworking bool
+
+	// What the operator wants of the node with the floating IP.
+	SyncWait                 int
+	IsReadOnly, HasScheduler bool
 
 	User, Group string // accounts that run the server, from its unit
 	// MissingMount is a mount point for Datadir or BinaryLog that is in /etc/fstab but not mounted; "" if
@@ -61,6 +66,7 @@ func ConfigVariables() []string {
 		"datadir", "socket", "pid-file", "log-error", "bind-address", "skip-networking", "wsrep-on", "wsrep-node-name",
 		"wsrep-cluster-name", "wsrep-provider-options", "wsrep-sst-method", "wsrep-sst-donor", "wsrep-status-file",
 		"innodb-log-group-home-dir", "innodb-data-home-dir", "innodb-undo-directory", "aria-log-dir-path", "log-bin", "tmpdir",
+		"wsrep-sync-wait", "read-only", "event-scheduler",
 	}
 }
 
@@ -78,6 +84,9 @@ func ParseConfig(table string) (Config, error) {
 		WsrepOff: values["wsrep_on"] == "FALSE", SkipNetworking: values["skip_networking"] == "TRUE",
 		User: values["unit_user"], Group: values["unit_group"],
 	}
+	c.SyncWait, _ = strconv.Atoi(values["wsrep_sync_wait"]) // the cache of an earlier release lacks it
+	c.IsReadOnly = !slices.Contains([]string{"", "FALSE", "OFF"}, values["read_only"])
+	c.HasScheduler = values["event_scheduler"] == "ON"
 	path := func(name string) string { return options.Path(values, name) }
 	c.Socket, c.PIDFile, c.LogError, c.BinaryLog = path("socket"), path("pid_file"), path("log_error"), path("log_bin")
 	if values["tmpdir"] != "" {

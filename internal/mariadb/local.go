@@ -107,9 +107,13 @@ func (c *Local) statusAs(ctx context.Context, l login) (Status, error) {
 		return Status{}, err
 	}
 	defer conn.Close()
+	hadMark := HasReadOnlyMark()
 	values, err := conn.Values(ctx, statusQuery, variableQuery)
 	if err != nil {
 		return Status{}, classifyError(err)
+	}
+	if hadMark || HasReadOnlyMark() {
+		delete(values, "read_only")
 	}
 	return parseStatus(values), nil
 }

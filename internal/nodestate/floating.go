@@ -50,3 +50,10 @@ func HasEarlyTakeover(s cib.State, resource string) bool {
 func IsOff(value string) bool {
 	return slices.Contains([]string{"no", "false", "0", "nein", "off", "n", "f"}, strings.ToLower(value))
 }
+
+// ReadOnlyMark ends the name of ReadOnlyFile. That file exists while Holdfast may have made the server read-only, because another
+// node has the floating IP. This is no fault of the server.
+const (
+	ReadOnlyMark = "read-only"
+	ReadOnlyFile = "/run/holdfast/server." + ReadOnlyMark
+)

@@ -45,7 +45,6 @@ func differences() []difference {
 		{"locks", rows + "SET TRANSACTION ISOLATION LEVEL SERIALIZABLE; BEGIN; UPDATE t SET v = 1;\n" +
 			"\\! $OTHER 'SET innodb_lock_wait_timeout=1; UPDATE t SET v = 2'\nCOMMIT;", "1205", "1213"},
 		{"a table without", "CREATE TABLE a (v INT); INSERT INTO a VALUES (1), (1); DELETE FROM a LIMIT 1;\n\\! $OTHER 'SELECT * FROM a'", "1", "1"},
-		{"`CREATE EVENT", "CREATE EVENT e ON SCHEDULE EVERY 1 DAY DO DELETE FROM t;\n\\! $OTHER 'SELECT STATUS FROM information_schema.EVENTS'", "ENABLED", "SLAVESIDE_DISABLED"},
 		{"`SET GLOBAL", "\\! $ROOT 'SET GLOBAL max_error_count=99'; $OTHER 'SELECT @@max_error_count'; $ROOT 'SET GLOBAL max_error_count=DEFAULT'", "99", "64"},
 
 		{"`ADD COLUMN", rows + "ALTER TABLE t ADD x UUID DEFAULT UUID();\n" + values, "1", "2"},

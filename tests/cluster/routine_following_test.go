@@ -35,7 +35,7 @@ CREATE TABLE items (id INT AUTO_INCREMENT PRIMARY KEY, parent INT, FOREIGN KEY (
 CREATE TRIGGER ordered AFTER INSERT ON orders FOR EACH ROW INSERT INTO items (parent) VALUES (NEW.id);
 CREATE TABLE visits (name CHAR(36)) ENGINE=MyISAM;
 CREATE TABLE payments (amount INT);
-CREATE EVENT cleanup ON SCHEDULE EVERY 1 SECOND DO DELETE FROM orders ORDER BY id LIMIT 3;
+CREATE EVENT cleanup ON SCHEDULE EVERY 1 SECOND DO DELETE FROM orders WHERE @@port = 3307 ORDER BY id LIMIT 3;
 DELIMITER //
 CREATE PROCEDURE buy() BEGIN
   START TRANSACTION;
@@ -123,6 +123,13 @@ func testFollowing(t *testing.T, f *fixture) {
 	}
 	t.Logf("the application has paused for %.2f s, after %d writes", first-last, acknowledged)
 	t.Log("its longest wait before:", shell(old.Name, `awk 'NR > 1 && $1 - last > most { most = $1 - last } { last = $1 } END { print most, "s" }' /root/old-writes`))
+
+	eventNode, idle := f.holder(t)
+	const hasRunEvents = "SELECT VARIABLE_VALUE > 0 FROM information_schema.GLOBAL_STATUS WHERE VARIABLE_NAME = 'EXECUTED_EVENTS'"
+	f.waitSQL(t, eventNode, hasRunEvents, "1")
+	for _, node := range idle {
+		f.waitSQL(t, node, hasRunEvents, "0")
+	}
 
 	checksum := shell(old.Name, strings.Replace(guide[6].commands, "mariadb-dump", "mariadb-dump --socket=/var/tmp/old-server/socket", 1))
 	gtids := map[string]bool{}

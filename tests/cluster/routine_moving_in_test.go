@@ -102,7 +102,7 @@ func testMovingIn(t *testing.T, f *fixture) {
 	}
 	out := shell("db1", doImport)
 	t.Log(out)
-	for _, want := range []string{"without a primary key: shop.visits;", "this node only: shop.nightly;"} {
+	for _, want := range []string{"without a primary key: shop.visits;", "events: shop.nightly;"} {
 		if !strings.Contains(out, want) {
 			t.Errorf("the import does not print %q", want)
 		}

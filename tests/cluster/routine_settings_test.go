@@ -16,7 +16,7 @@ import (
 func settingCases() []routineCase {
 	return []routineCase{
 		{name: "non-innodb-refused", expected: "a new cluster refuses to create MyISAM and Aria tables", run: testNonInnoDBRefused},
-		{name: "scheduled-event", expected: "the event of the handbook runs once in each period, also without its node and after an SST", run: testScheduledEvent},
+		{name: "scheduled-event", expected: "an event with the recipe of 0.3 runs once in each period, also without its node and after an SST", run: testScheduledEvent},
 		{name: "setup-again", expected: "setup applies added and deleted lines, and adds a missing rule, without a move or a restart", run: testSetupAgain},
 	}
 }
@@ -43,17 +43,37 @@ func testNonInnoDBRefused(t *testing.T, f *fixture) {
 // eventPeriod is the time between two runs of the job in testScheduledEvent, in seconds.
 const eventPeriod = 2
 
-// testScheduledEvent runs the commands of the handbook with shorter periods. The node that has created the
-// event goes into standby, and returns by an SST. Without the pattern, the event then runs on no node.
+// The recipe in the handbook of 0.3, with shorter periods: the first part is for one node, the second one for each.
+const (
+	createGuardedEvent = `mariadb jobs <<'SQL'
+CREATE TABLE schedule (job VARCHAR(64) PRIMARY KEY, due DATETIME NOT NULL);
+CREATE TABLE order_counts (id INT AUTO_INCREMENT PRIMARY KEY, counted DATETIME NOT NULL, orders INT NOT NULL);
+INSERT INTO schedule VALUES ('count_orders', UTC_TIMESTAMP());
+DELIMITER //
+CREATE EVENT count_orders ON SCHEDULE EVERY 1 SECOND DO BEGIN
+  DECLARE EXIT HANDLER FOR 1213 ROLLBACK;
+  START TRANSACTION;
+  UPDATE schedule SET due = due + INTERVAL 2 SECOND WHERE job = 'count_orders' AND due <= UTC_TIMESTAMP();
+  IF ROW_COUNT() = 1 THEN
+    INSERT INTO order_counts (counted, orders) SELECT UTC_TIMESTAMP(), COUNT(*) FROM orders;
+  END IF;
+  COMMIT;
+END//
+SQL`
+	enableGuardedEvent = `printf '[mariadbd]\nevent_scheduler = ON\n' >/etc/mysql/mariadb.conf.d/80-events.cnf
+mariadb jobs -e "SET GLOBAL event_scheduler=ON; SET SESSION wsrep_sync_wait=1; SELECT job FROM schedule;
+  SET SESSION wsrep_on=OFF, sql_log_bin=0; ALTER EVENT count_orders ENABLE"`
+)
+
+// testScheduledEvent follows that recipe. The node that has created the event goes into standby, and returns by an SST.
 func testScheduledEvent(t *testing.T, f *fixture) {
-	guide := strings.NewReplacer("mariadb shop", "mariadb jobs", "1 MINUTE", "1 SECOND", "1 HOUR", fmt.Sprint(eventPeriod, " SECOND"))
 	holder, others := f.holder(t)
 	creator := others[0]
 	f.runSQL(t, creator, "CREATE DATABASE jobs; CREATE TABLE jobs.orders (id INT PRIMARY KEY)")
-	f.run(t, creator, "sh", "-ec", guide.Replace(findCommands(t, "handbook.md", "CREATE EVENT")))
+	f.run(t, creator, "sh", "-ec", createGuardedEvent)
 	first := f.runSQL(t, creator, "SELECT due FROM jobs.schedule") // no scheduler runs yet
 	for _, node := range lab.NodeNames() {
-		f.changeNode(t, node, guide.Replace(findCommands(t, "handbook.md", "ALTER EVENT")), "rm -f /etc/mysql/mariadb.conf.d/80-events.cnf")
+		f.changeNode(t, node, enableGuardedEvent, "rm -f /etc/mysql/mariadb.conf.d/80-events.cnf")
 	}
 	f.waitEventRuns(t, holder, first, "on all nodes")
 
@@ -67,12 +87,10 @@ func testScheduledEvent(t *testing.T, f *fixture) {
 		t.Errorf("%s has rejoined without an SST", creator)
 	}
 	f.waitEventRuns(t, holder, first, "after the SST")
-	for _, node := range []string{holder, others[1]} {
-		f.runSQL(t, node, "SET GLOBAL event_scheduler=OFF")
-	}
-	f.waitEventRuns(t, holder, first, "on "+creator+" alone")
+	f.moveFloatingIPTo(t, creator)
+	f.waitEventRuns(t, holder, first, "on "+creator)
 
-	f.runSQL(t, creator, "SET GLOBAL event_scheduler=OFF; DROP DATABASE jobs")
+	f.endEvents(t)
 	f.undoAllChanges(t)
 }
 

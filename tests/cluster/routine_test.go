@@ -58,6 +58,7 @@ func routineCases() []routineCase {
 		backupCases(),
 		setupCases(),
 		settingCases(),
+		oneServerCases(),
 		tableCases(),
 		idCases(),
 		fitnessCases(),

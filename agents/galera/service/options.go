@@ -1,5 +1,10 @@
 package service
 
+import (
+	"holdfast/agents/internal/admission"
+	"holdfast/internal/mariadb"
+)
+
 // Options holds the server options that come from the parameters of the resource. They are the same
 // at each start.
 type Options struct {
@@ -27,4 +32,8 @@ type StartOptions struct {
 	Donors []string
 	// OneApplier overrides wsrep_slave_threads.
 	OneApplier bool
+	// Closure is what the server must not do without the floating IP; nil if no such address follows the servers.
+	Closure *admission.Closure
+	// Own has the values of the operator for these options.
+	Own mariadb.Config
 }

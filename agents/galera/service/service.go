@@ -109,7 +109,8 @@ func (s *Service) FindRestartSetting(ctx context.Context) string {
 // wait waits for the reload and returns its error. wait is never nil, even if err is set.
 func (s *Service) Release(ctx context.Context) (wait func() error, err error) {
 	nothing := func() error { return nil }
-	if err := errors.Join(deleteStartOptions(), files.RemoveIfExists(helperLog), files.RemoveIfExists(helperOutput)); err != nil {
+	err = errors.Join(deleteStartOptions(), deleteClosure(), files.RemoveIfExists(helperLog), files.RemoveIfExists(helperOutput))
+	if err != nil {
 		return nothing, err
 	}
 	if removed, err := removeDropIns(); err != nil || !removed {
@@ -148,7 +149,7 @@ func (s *Service) Start(ctx context.Context, options Options, start StartOptions
 	result := make(chan string, 1)
 	// Start, not restart: the options must never reach a server that already runs.
 	if _, err := conn.StartUnitContext(ctx, unitName, replaceJobs, result); err != nil {
-		return errors.Join(fmt.Errorf("start %s: %w", unitName, err), deleteStartOptions())
+		return errors.Join(fmt.Errorf("start %s: %w", unitName, err), deleteStartOptions(), deleteClosure())
 	}
 	// The start of a server that receives its data can outlast this call. The unit deletes the
 	// options when the server is ready or has failed: until then they keep debian-start away.

@@ -2,6 +2,7 @@ package service
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -9,6 +10,8 @@ import (
 	"strings"
 
 	"holdfast/agents/galera/files"
+	"holdfast/agents/internal/admission"
+	"holdfast/agents/internal/lease"
 	"holdfast/internal/atomicfile"
 )
 
@@ -64,7 +67,7 @@ const noRestart = "Restart=no\nRestartPreventExitStatus=0 1 2 SIGABRT SIGBUS SIG
 //     or has failed, so that a later start by hand does not bootstrap.
 //   - During a start by the agent, skippedPrograms are replaced by a program that does
 //     nothing. A start by hand runs them, because noopFile is missing then, which "-" allows.
-//   - Before a stop, systemd runs BeforeStop.
+//   - Before a stop, systemd runs BeforeStop. After it, the files of a closed start are deleted.
 //
 // skipped are the paths of those programs that are installed.
 func dropInContent(o Options, skipped []string) []byte {
@@ -83,6 +86,7 @@ func dropInContent(o Options, skipped []string) []byte {
 		b.WriteString("\n")
 	}
 	b.WriteString("ExecStartPost" + deleteOptions + "ExecStopPost" + deleteOptions)
+	b.WriteString("ExecStopPost=-+/bin/rm -f " + strings.Join(sharedState().StartFiles(), " ") + "\n")
 	return b.Bytes()
 }
 
@@ -114,7 +118,7 @@ func quoteForSystemd(w string) string {
 // startOptions returns the content of startOptionsFile (systemd.exec(5), EnvironmentFile=). It
 // returns an error for an option that mariadb.service would split: depending on its version, it
 // splits the value with or without a shell.
-func startOptions(o Options, start StartOptions) (string, error) {
+func startOptions(o Options, start StartOptions, closing ...string) (string, error) {
 	// "--loose": versions before 10.8 have no status file.
 	options := append([]string{"--wsrep-cluster-address=" + o.Address, "--loose-wsrep-status-file=" + o.StatusFile}, o.Args...)
 	for _, name := range o.IgnoredDirectories {
@@ -127,6 +131,7 @@ func startOptions(o Options, start StartOptions) (string, error) {
 		// With the comma at the end, Galera chooses another donor if none of these is available.
 		options = append(options, "--wsrep-sst-donor="+strings.Join(start.Donors, ",")+",")
 	}
+	options = append(options, closing...)
 	if start.OneApplier {
 		options = append(options, "--wsrep-slave-threads=1")
 	}
@@ -145,21 +150,34 @@ func startOptions(o Options, start StartOptions) (string, error) {
 // writeStartOptions writes the server options for the next start of the unit. It also creates
 // noopFile: during this start, systemd runs a program that does nothing instead of skippedPrograms.
 func writeStartOptions(o Options, start StartOptions) error {
-	text, err := startOptions(o, start)
-	if err != nil {
-		return err
+	err := errors.Join(files.MakeRunDir(), deleteStartOptions(), deleteClosure())
+	var closing []string
+	if err == nil && start.Closure != nil {
+		closing, err = sharedState().StartClosed(*start.Closure, start.Own)
 	}
-	if err := errors.Join(files.MakeRunDir(), deleteStartOptions()); err != nil {
-		return err
+	text, optionsErr := startOptions(o, start, closing...)
+	if err = cmp.Or(err, optionsErr); err != nil {
+		return errors.Join(err, deleteClosure())
 	}
 	err = os.Symlink(noop, noopFile)
 	if err == nil {
 		err = atomicfile.Replace(startOptionsFile, []byte(text), 0o600, nil)
 	}
 	if err != nil {
-		return fmt.Errorf("could not write the options for mariadb.service: %w", err)
+		return fmt.Errorf("could not write the options for mariadb.service: %w", errors.Join(err, deleteClosure()))
 	}
 	return nil
+}
+
+// sharedState returns the files with which the programs that move floating IPs describe the server.
+func sharedState() admission.Server { return admission.Server{Directory: lease.Directory} }
+
+// deleteClosure deletes what those programs would take for the state of a server that is started by hand.
+func deleteClosure() (err error) {
+	for _, path := range sharedState().StartFiles() {
+		err = errors.Join(err, files.RemoveIfExists(path))
+	}
+	return err
 }
 
 // deleteStartOptions deletes the server options, so that a later start by hand does not use them.

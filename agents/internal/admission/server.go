@@ -1,7 +1,8 @@
 // Package admission decides what the sessions of this node's server may do, as the node gets and loses a floating IP.
 // New sessions wait for the writes of other nodes unless the node is the only writer (waits.go). The sessions of a node
-// that was the writer end (sessions.go), and holdfast-proxy can read why (signal.go). ocf:holdfast:IPaddr2 does this when it
-// changes an address, and holdfast-takeover.service at all other times. agents/ipaddr2/DESIGN.md has the argument.
+// that was the writer end (sessions.go), and holdfast-proxy can read why (signal.go). Only the holder runs events (scheduler.go)
+// and, if wanted, accepts writes (read_only.go). A server starts as one of another node (start.go). ocf:holdfast:IPaddr2 does
+// this when it changes an address, and holdfast-takeover.service at all other times. agents/ipaddr2/DESIGN.md has the argument.
 package admission
 
 import (
@@ -76,7 +77,7 @@ func (s Server) readFile(name string) (content int, exists bool) {
 	var started int64
 	text, _ := os.ReadFile(s.path(name)) // an empty text has no number
 	_, err := fmt.Sscan(string(text), &started, &content)
-	return content, err == nil && started == s.startTime()
+	return content, err == nil && (started == nextServer || started == s.startTime())
 }
 
 func (s Server) writeFile(name string, content int) error {
@@ -166,6 +167,17 @@ func (c *Conn) queryWatched(statement string, watch func(hasResult func(time.Dur
 	ctx, cancel := c.limit()
 	defer cancel()
 	return c.session.QueryWatched(ctx, statement, watch)
+}
+
+// runWithin runs a statement that a stalled disk can block. After the limit, the session is closed.
+func (c *Conn) runWithin(limit time.Duration, statement string) error {
+	_, err := c.queryWatched(statement, func(hasResult func(time.Duration) bool) error {
+		if !hasResult(limit) {
+			return os.ErrDeadlineExceeded
+		}
+		return nil
+	})
+	return err
 }
 
 // IsDenied reports whether an error means that the account is missing, has a password, or lacks privileges. Then no later

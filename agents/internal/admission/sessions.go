@@ -25,26 +25,31 @@ func (s Server) IsFormerWriter() bool {
 	return exists
 }
 
-// EndWriterSessions ends all sessions of TCP clients, on any address of the node. A load balancer uses the node's own
+// EndWriterSessions ends all events, and all sessions of TCP clients on any address of the node. A load balancer uses the node's own
 // address, and each of these sessions would go on reading without a wait. If new sessions must wait, call
 // [Conn.SetWaits] first. The caller must have the lock.
 func (c *Conn) EndWriterSessions(ctx context.Context) error {
 	if err := UnlessRefusal(c.SignalLeaving()); err != nil {
 		return err
 	}
-	killed, err := c.kill(ctx, func(netip.AddrPort) bool { return true })
+	killed, err := c.kill(ctx, func(row []string) bool {
+		return isEvent(row) || isClient(row, func(netip.AddrPort) bool { return true })
+	})
 	if err != nil {
 		return err
 	}
 	if err := UnlessRefusal(c.signal(movesignal.Serving())); err != nil {
 		return err
 	}
-	return errors.Join(c.server.removeFile(formerWriterFile), c.awaitCommits(killed))
+	if err := errors.Join(c.server.removeFile(formerWriterFile), c.awaitCommits(killed)); err != nil {
+		return err
+	}
+	return UnlessRefusal(c.ObserveScheduler(ctx, false)) // last, because a stalled disk can hold the scheduler
 }
 
 // EndSessions ends the sessions of the selected TCP clients. It returns when none of them can begin a commit.
 func (c *Conn) EndSessions(ctx context.Context, isSelected func(client netip.AddrPort) bool) error {
-	killed, err := c.kill(ctx, isSelected)
+	killed, err := c.kill(ctx, func(row []string) bool { return isClient(row, isSelected) })
 	if err != nil {
 		return err
 	}
@@ -52,11 +57,17 @@ func (c *Conn) EndSessions(ctx context.Context, isSelected func(client netip.Add
 }
 
 // The columns of SHOW PROCESSLIST.
-const idColumn, hostColumn, commandColumn, stateColumn = 0, 2, 4, 6
+const idColumn, userColumn, hostColumn, commandColumn, stateColumn = 0, 1, 2, 4, 6
 
-// kill kills the sessions of the selected clients, and returns by their IDs whether the server has confirmed it. The end
-// of its connection would not stop a statement. A replica that only reads the binary log keeps its session.
-func (c *Conn) kill(ctx context.Context, isSelected func(client netip.AddrPort) bool) (killed map[string]bool, err error) {
+// isClient reports whether a row is the session of a selected TCP client. A replica that only reads the binary log is none.
+func isClient(row []string, isSelected func(client netip.AddrPort) bool) bool {
+	client, isTCP := ParseClient(row[hostColumn])
+	return isTCP && row[commandColumn] != "Binlog Dump" && isSelected(client)
+}
+
+// kill kills the selected sessions, and returns by their IDs whether the server has confirmed it. The end of its connection
+// would not stop a statement.
+func (c *Conn) kill(ctx context.Context, isSelected func(row []string) bool) (killed map[string]bool, err error) {
 	rows, err := c.Query("SHOW PROCESSLIST")
 	if err != nil {
 		return nil, fmt.Errorf("list the sessions: %w", err)
@@ -64,8 +75,7 @@ func (c *Conn) kill(ctx context.Context, isSelected func(client netip.AddrPort) 
 	slices.SortStableFunc(rows, func(a, b []string) int { return killRank(a) - killRank(b) })
 	killed = map[string]bool{}
 	for _, row := range rows {
-		client, isTCP := ParseClient(row[hostColumn])
-		if !isTCP || row[commandColumn] == "Binlog Dump" || !isSelected(client) {
+		if !isSelected(row) {
 			continue
 		}
 		isConfirmed, err := c.killOne(ctx, row)

@@ -76,7 +76,9 @@ func (c *Conn) SetWaits(mustWait bool) error {
 		return err
 	}
 	if own != present {
-		if err := c.setSyncWait(own); err != nil {
+		if err := c.setSyncWait(own); IsRefusal(err) { // the sessions still wait
+			return errors.Join(err, s.writeFile(waitsFile, 0))
+		} else if err != nil {
 			return err
 		}
 	}

@@ -17,8 +17,9 @@ import (
 
 // Configuration is what the CIB has about the floating IPs of the servers.
 type Configuration struct {
-	Resources  []Resource
-	FreshReads bool // the parameter of the servers
+	Resources []Resource
+	// The parameters of the servers.
+	FreshReads, SingleWriter bool
 }
 
 // Resource is a floating IP that follows a server.
@@ -59,6 +60,7 @@ func Read(s cib.State) Configuration {
 	for _, server := range s.Primitives("holdfast", "galera") {
 		anchors = append(anchors, lineage(s, server)...)
 		c.FreshReads = !nodestate.IsOff(s.ParametersOf(server.ID)["fresh_reads"])
+		c.SingleWriter = cib.IsTrue(s.ParametersOf(server.ID)["single_writer"])
 	}
 	addresses := s.Primitives("holdfast", "IPaddr2")
 	follows := func(address cib.Resource) bool {

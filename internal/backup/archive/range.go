@@ -73,7 +73,8 @@ func readRange(ctx context.Context, files []string, state server.LogState, unsui
 	}
 	first, isAfterPause := firstUnbroken(headers, unsuitableSince(headers[0].from))
 	if first == len(files) {
-		return l, 0, errors.New("the newest binary log is encrypted with an unknown key, or filtered; start the server with suitable options, see BINARY LOGS in man holdfast-backup")
+		return l, 0, errors.New("the newest binary log is encrypted with an unknown key, or filtered; " +
+			"start the server with suitable options, see BINARY LOGS in man holdfast-backup")
 	}
 	l = catalog.Logs{Cluster: state.Cluster, From: headers[first].from, To: headers[len(files)-1].from, Time: state.Time, Applied: state.Applied}
 	if state.Logged.Seqno > l.To.Seqno {

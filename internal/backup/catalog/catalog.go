@@ -271,7 +271,8 @@ func (b Backup) Notes() []string {
 			b.Node+" until then; convert the tables to InnoDB: "+b.Unreplicated)
 	}
 	if b.KeyFiles != "" && !b.HasKeys {
-		notes = append(notes, "the backup does not contain the keys of encrypted tables, and no restore works without them; keep a copy outside of the cluster: "+b.KeyFiles)
+		notes = append(notes, "the backup does not contain the keys of encrypted tables, and no restore works without them; "+
+			"keep a copy outside of the cluster: "+b.KeyFiles)
 	}
 	return notes
 }

@@ -36,7 +36,8 @@ func (h Restorer) restoreKeys(ctx context.Context, p Point, directory string) er
 	case !isFound:
 		return fmt.Errorf("the store has no backup %s; see holdfast-backup list", p.Backup)
 	case !b.HasKeys:
-		return fmt.Errorf("the backup %s has no keys, because its server had no key file, or it is older than Holdfast 0.4; choose another one", b.ID)
+		return fmt.Errorf("the backup %s has no keys, because its server had no key file, or it is older than Holdfast 0.4; "+
+			"choose another one", b.ID)
 	}
 	keys, err := scratch.LoadKeys(ctx, h.Store, b, h.Work)
 	if err != nil {
@@ -80,6 +81,7 @@ func (h Restorer) keyShortfalls(ctx context.Context, b catalog.Backup, l server.
 	}
 	return []shortfall.Shortfall{{
 		Problem: "the server of this node lacks the keys of the backup, so it cannot read the tables that are encrypted with " + b.KeyFiles,
-		Remedy:  `first give all nodes the files from "holdfast-backup restore keys /root/keys --backup ` + b.ID + `", and restart their servers`,
+		Remedy: `first give all nodes the files from "holdfast-backup restore keys /root/keys --backup ` + b.ID +
+			`", and restart their servers`,
 	}}, nil
 }

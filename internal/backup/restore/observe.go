@@ -89,8 +89,8 @@ func findTableShortfalls(ctx context.Context, restored server.Client, b catalog.
 	return found, err
 }
 
-// findIdleEvents returns the events that no node of a restored cluster runs. Galera enables an event only on the node
-// that has created it, and all nodes get the data of the node that made the backup.
+// findIdleEvents returns the events that no node of a restored cluster runs. The node that made the backup did not know
+// whether they are enabled, as with a backup of 0.3.
 func findIdleEvents(ctx context.Context, restored server.Client) (found []shortfall.Shortfall, err error) {
 	rows, err := restored.Query(ctx, "SELECT db, name FROM mysql.event WHERE status = 'SLAVESIDE_DISABLED' ORDER BY db, name;")
 	if err != nil {

@@ -47,7 +47,8 @@ const mostCopyThreads = 4
 // because it desyncs itself (MDEV-23080). So wsrep_desync is not needed here.
 func (c Client) CopyData(ctx context.Context, dir string, l Layout, b *catalog.Backup, base catalog.Backup) error {
 	if b.HasKeys = l.HasKeyFile; l.HasKeyFile && l.Keys().IsEmpty() {
-		return fmt.Errorf("no backup is usable without the keys of the server, but they cannot be read; put these files back: %s", b.KeyFiles)
+		return fmt.Errorf("no backup is usable without the keys of the server, but they cannot be read; "+
+			"put these files back: %s", b.KeyFiles)
 	}
 	before, err := c.ListNames(ctx, AllTables)
 	if err != nil {

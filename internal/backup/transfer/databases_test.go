@@ -22,7 +22,7 @@ func (s servers) testDatabase(t *testing.T) {
 	s.live.Query(t, "CREATE DATABASE shop CHARACTER SET ascii")
 	out := s.restoreShop(t)
 	s.checkShop(t)
-	checkContains(t, out, "verified 13 of 13 tables", "shop.daily is enabled on db2 only")
+	checkContains(t, out, "verified 13 of 13 tables", "shop.daily is enabled, and runs")
 }
 
 // testScratchServer: the source is a real scratch server, with a copy from a store.

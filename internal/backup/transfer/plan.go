@@ -279,16 +279,16 @@ func (p *plan) rewriteTable(o *object, s sqltext.Tokens) bool {
 	return true
 }
 
-// rewriteEvent sets the status of an event. Galera creates each event with the status
-// SLAVESIDE_DISABLED on all other nodes, so no event runs on two nodes.
+// rewriteEvent sets the status of an event. SLAVESIDE_DISABLED means that the node of the backup
+// did not know whether the event is enabled.
 func (p *plan) rewriteEvent(o *object, s sqltext.Tokens, isMoved bool) {
-	enable := "to run it on one node, execute there: ALTER EVENT " + o.target.String() + " ENABLE"
+	enable := "to run it, execute: ALTER EVENT " + o.target.String() + " ENABLE"
 	switch {
 	case isMoved:
 		disableEvent(s)
 		p.notef("note: the event %s is disabled, because it is a copy; %s", o.target, enable)
 	case o.status == "ENABLED":
-		p.notef("note: the event %s is enabled on %s only, and runs if event_scheduler is ON here", o.target, p.node)
+		p.notef("note: the event %s is enabled, and runs on the node with the floating IP if the scheduler is on", o.target)
 	case o.status == "SLAVESIDE_DISABLED":
 		p.remaining = append(p.remaining, shortfall.IdleEvent(o.target.String()))
 	}

@@ -25,7 +25,9 @@ func (t Task) Setup() step.Plan {
 				return step.Sequence(t.warnOfTiming(o), t.createCluster(o), t.finishCluster(), t.loadTimeZones(true))
 			}
 			return step.Sequence(t.warnOfTiming(o), t.startCluster(o),
-				step.Decide(func(o *state.Observation) step.Plan { return refuse(plan.OlderNodes(o.Reports(state.Activity))) }),
+				step.Decide(func(o *state.Observation) step.Plan {
+					return refuse(plan.OlderNodes(t.Settings, o.Reports(state.Activity)))
+				}),
 				t.configureCluster(), t.loadTimeZones(false),
 				step.Decide(func(o *state.Observation) step.Plan { return refuse(plan.MissingLinkOption(t.Settings, o.Corosync())) }))
 		}),

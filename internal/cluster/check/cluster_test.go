@@ -123,7 +123,7 @@ func TestEvents(t *testing.T) {
 	checkRows(t, "events", []row{
 		{"one node", "", event("ON", on, replica, "0"), ""},
 		{"after a state transfer", "", event("ON", replica, replica, "0"), "no node runs the event shop.purge;"},
-		{"no scheduler", "", event("OFF", on, replica, "0"), "no node runs the event shop.purge; set event_scheduler=ON"},
+		{"no scheduler", "", event("OFF", on, replica, "0"), "no node runs the event shop.purge; on the node with the floating IP, run SET GLOBAL event_scheduler=ON"},
 		{"disabled on all nodes", "", event("ON", "DISABLED", "DISABLED", "0"), ""},
 		{"disabled on one node", "", event("ON", "DISABLED", replica, "0"), ""},
 		{"several nodes", "", event("ON", replica, on, "0"), "several nodes run the event shop.purge (db2, db3), so"},

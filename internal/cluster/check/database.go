@@ -27,11 +27,17 @@ func isAccountError(err state.QueryError) bool {
 	return slices.Contains([]int{1044, 1045, 1130, 1524, 1698, 1820, 1862, 4151}, err.Code)
 }
 
-// checkAgentAccount logs in as the agents do when they move a floating IP. If the server refuses them, they go on without
-// ending the sessions of the old node, and without waiting for the new node to catch up.
+// checkAgentAccount logs in as the agents do when they move a floating IP. If the server refuses them, they cannot end the
+// sessions of the old node, and the floating IP can wait on the new one.
 func (c *checker) checkAgentAccount() {
 	privileges := []string{"SELECT", "PROCESS", "SUPER", "CONNECTION ADMIN"}
-	const effect = "after a move of a floating IP, old sessions can still write, and clients can read old data, because"
+	const effect = "after a move of a floating IP, old sessions can still write, and new ones may have to wait, because"
+	if c.SingleWriter {
+		privileges = append(privileges, "READ_ONLY ADMIN")
+	}
+	if events := c.o.Reports(state.Configuration)[c.o.Node].Events; events != nil && len(events.ByName) > 0 {
+		privileges = append(privileges, "CREATE", "INSERT", "UPDATE", "DELETE", "EVENT", "SET USER", "BINLOG ADMIN")
+	}
 	if !c.hasServer() {
 		return
 	}
@@ -118,9 +124,8 @@ func (c *checker) checkKeys() {
 	}
 }
 
-// checkEvents finds the scheduled events that run on no node, or on several. Galera enables an event only on the node that
-// has created it, and an SST copies the state of the donor. The handbook enables an event on all nodes on purpose, with
-// a row that lets only one of them work; so an event that runs on several nodes is a problem only without that check.
+// checkEvents finds the scheduled events that run on no node, or on several. holdfast-takeover.service prevents both, so
+// this judges its effect. An event with a row that lets only one node work may run on several nodes of an earlier release.
 func (c *checker) checkEvents() {
 	const remedy = `see "Scheduled events" in handbook.md`
 	reports := c.o.Reports(state.Configuration)
@@ -149,10 +154,12 @@ func (c *checker) checkEvents() {
 		}
 	}
 	if len(nowhere) > 0 {
-		c.wrongf("no node runs the event %s; set event_scheduler=ON, and run ALTER EVENT ... ENABLE on one node, or disable the event; %s", some(nowhere, 5), remedy)
+		c.wrongf("no node runs the event %s; on the node with the floating IP, run SET GLOBAL event_scheduler=ON "+
+			"and ALTER EVENT ... ENABLE, or disable the event; %s", some(nowhere, 5), remedy)
 	}
 	if len(several) > 0 {
-		c.wrongf("several nodes run the event %s, so its work is done more than once; run ALTER EVENT ... ENABLE on one node, which disables it on the others; %s", some(several, 5), remedy)
+		c.wrongf("several nodes run the event %s, so its work is done more than once; see systemctl status holdfast-takeover there, and %s",
+			some(several, 5), strings.TrimPrefix(remedy, "see "))
 	}
 	c.otherwise("no scheduled event is missed or repeated")
 }

@@ -16,8 +16,8 @@ func (c *checker) checkClearRows() {
 		c.unknownf("the server did not list its encrypted tables: %v", err)
 	case len(rows) == 0:
 	case rows[0][1] != "1" && rows[0][2] == "0":
-		c.warnf(problem+"keep the logs on an encrypted volume, because Holdfast reads encrypted logs only with the plugin file_key_management",
-			rows[0][0])
+		c.warnf(problem+"keep the logs on an encrypted volume, "+
+			"because Holdfast reads encrypted logs only with the plugin file_key_management", rows[0][0])
 	case rows[0][1] != "1":
 		c.wrongf(problem+"add encrypt_binlog=ON to the option file with the keys on every node, and run: holdfast-cluster restart --all",
 			rows[0][0])

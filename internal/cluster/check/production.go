@@ -101,7 +101,8 @@ func (c *checker) checkBackupFiles() {
 		c.warnf("%s", problem)
 	}
 	if plan.HasLeftBackupFile(c.Settings, c.o) {
-		c.wrongf("BACKUP_STORE names no store, but the backups go on with %s; on every node, delete that file to end them, or its first two lines to keep them", state.BackupSettingsFile)
+		c.wrongf("BACKUP_STORE names no store, but the backups go on with %s; "+
+			"on every node, delete that file to end them, or its first two lines to keep them", state.BackupSettingsFile)
 	}
 }
 

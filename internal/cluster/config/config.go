@@ -22,13 +22,14 @@ const Ignored = "HAND_OVER"
 
 // Settings are the checked settings. Each time has the unit of its setting.
 type Settings struct {
-	Name      string
-	Nodes     []Node
-	Address   string // the floating IP
-	Prefix    int
-	Interface string
-	Readers   []string
-	HasPrefix bool // the file gives the prefix length
+	Name         string
+	Nodes        []Node
+	Address      string // the floating IP
+	Prefix       int
+	Interface    string
+	Readers      []string
+	SingleWriter bool // the nodes without the floating IP refuse the writes of applications
+	HasPrefix    bool // the file gives the prefix length
 
 	Password, PasswordFile string // of the user hacluster
 	FenceAgent             string // NoFencing, or the name of a program
@@ -73,7 +74,7 @@ func defaults() map[string]string {
 		"DATABASE_MONITOR": "1", "ADDRESS_MONITOR": "1", "PROMOTE_TIMEOUT": "3600",
 		"STOP_TIMEOUT": "120", "ALLOW_NON_INNODB": "no",
 		"RESTART_AFTER": "300", "RELEASE_SLOW_NODE": "yes", "MAX_BACKLOG": "1G", "OVERWRITE_INCONSISTENT": "no",
-		"DRAIN_TIMEOUT": "500", "CATCH_UP_TIMEOUT": "500", "FRESH_READS": "yes",
+		"DRAIN_TIMEOUT": "500", "CATCH_UP_TIMEOUT": "500", "FRESH_READS": "yes", "SINGLE_WRITER": "",
 		"REQUIRE_TLS": "no", alertCommand: "",
 		"BACKUP_STORE": "", "BACKUP_PASSWORD": "", "BACKUP_PASSWORD_FILE": "", "BACKUP_OPTIONS": "",
 	}

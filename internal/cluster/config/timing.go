@@ -128,6 +128,9 @@ func (p *parser) parseServer() {
 	p.Encryption = p.values["ENCRYPTION"]
 	p.RequireTLS = p.parseBool("REQUIRE_TLS")
 	p.parseBool("FRESH_READS")
+	if p.SingleWriter = len(p.Readers) > 0; p.values["SINGLE_WRITER"] != "" {
+		p.SingleWriter = p.parseBool("SINGLE_WRITER")
+	}
 	p.parseBool("RELEASE_SLOW_NODE")
 	p.parseBool("OVERWRITE_INCONSISTENT")
 	p.AllowNonInnoDB, p.EarlyTakeover = p.parseBool("ALLOW_NON_INNODB"), p.parseBool("EARLY_TAKEOVER")

@@ -212,7 +212,7 @@ func (p *planner) planServer() {
 	}
 	server := primitive{
 		id:         state.Galera,
-		parameters: append(p.serverAddresses(), agentParameters(p.Settings, serverParameters)...),
+		parameters: slices.Concat(p.serverAddresses(), agentParameters(p.Settings, serverParameters), p.singleWriter()),
 		operations: append(operations, monitors...),
 		// After three failures, Pacemaker waits for two minutes before it starts the server again. requires has its default,
 		// fencing: Pacemaker starts a server only when every lost node is fenced. Otherwise a bootstrap could start from
@@ -226,4 +226,12 @@ func (p *planner) planServer() {
 	}
 	p.update("resource", server)
 	p.updateClone(clone)
+}
+
+// singleWriter returns the parameter, unless both the settings and the cluster do without it. Releases before 0.4 lack it.
+func (p *planner) singleWriter() []string {
+	if !p.SingleWriter && p.cib.ParametersOf(state.Galera)["single_writer"] == "" {
+		return nil
+	}
+	return []string{"single_writer=" + strconv.FormatBool(p.SingleWriter)}
 }

@@ -139,7 +139,7 @@ func TestEachDifferenceGivesOnlyItsEdit(t *testing.T) {
 		}, []string{"constraint location add reader-192.168.205.82-home reader-192.168.205.82 db2 100"}},
 		// pcs rejects an address that two resources have.
 		{"reader becomes the address", "ADDRESS=192.168.205.81", func(m *machine) { m.AddReader("192.168.205.81", "db1") },
-			[]string{"resource delete reader-192.168.205.81", "resource update vip ip=192.168.205.81 ..."}},
+			[]string{"resource update galera ... single_writer=false op ...", "resource delete reader-192.168.205.81", "resource update vip ip=192.168.205.81 ..."}},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			t.Parallel()

@@ -15,7 +15,7 @@ import (
 // nodes that do not report, and the encryption, which has a command of its own.
 func Pending(s config.Settings, o *state.Observation, c state.Cluster) string {
 	reports := o.Reports(state.Health)
-	if older := OlderNodes(reports); older != "" {
+	if older := OlderNodes(s, reports); older != "" {
 		return older
 	}
 	subjects := clusterDifferences(s, o, c)
@@ -41,13 +41,15 @@ func Pending(s config.Settings, o *state.Observation, c state.Cluster) string {
 
 // IsSetUp reports whether all that [Pending] can name is in the options of the servers, which setup does not change.
 func IsSetUp(s config.Settings, o *state.Observation, c state.Cluster) bool {
-	return OlderNodes(o.Reports(state.Health)) == "" && len(clusterDifferences(s, o, c)) == 0
+	return OlderNodes(s, o.Reports(state.Health)) == "" && len(clusterDifferences(s, o, c)) == 0
 }
 
-// OlderNodes returns a message if some of the nodes have packages from before migrate, or "". Their agents lack some
-// parameters, and have other defaults.
-func OlderNodes(reports map[string]state.Report) string {
-	older := slices.DeleteFunc(slices.Sorted(maps.Keys(reports)), func(node string) bool { return reports[node].CanMigrate })
+// OlderNodes returns a message if some of the nodes have packages from before migrate, or from before a setting that is in
+// use; or "". Their agents lack some parameters, and have other defaults.
+func OlderNodes(s config.Settings, reports map[string]state.Report) string {
+	older := slices.DeleteFunc(slices.Sorted(maps.Keys(reports)), func(node string) bool {
+		return reports[node].CanMigrate && (reports[node].CanRefuseWrites || !s.SingleWriter)
+	})
 	if len(older) == 0 {
 		return ""
 	}

@@ -52,7 +52,7 @@ func TestReleasedNodeKeepsItsConfiguration(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	compare(t, plan.Pacemaker(s, cib), nil)
+	compare(t, plan.Pacemaker(s, cib), []string{"resource update galera ... single_writer=true op ..."}) // it has READERS
 	m := statetest.New(t)
 	m.Node = "db2"
 	for _, file := range []string{state.OptionFile, state.CorosyncFile, state.BackupSettingsFile} {

@@ -48,6 +48,8 @@ type Report struct {
 	CanMigrate  bool     `json:"migrates"`   // false from a release without this command
 	Progress    Progress `json:"progress,omitzero"`
 
+	CanRefuseWrites bool `json:"single_writer,omitempty"` // false from a release without SINGLE_WRITER
+
 	Server           *Server              `json:"server,omitempty"`
 	ServerError      string               `json:"server_error,omitempty"`
 	IsServerSilent   bool                 `json:"server_silent,omitempty"` // it is down or hangs; a refused login is no proof of that
@@ -109,7 +111,7 @@ func (o *Observation) Progress() Progress {
 // Report returns the report of this node.
 func (o *Observation) Report(q Question) Report {
 	r := Report{Node: o.Node, CanMigrate: true, IsChanging: o.IsLocked(LockFile), IsBackingUp: o.IsLocked(BackupLockFile), Progress: o.Progress()}
-	r.IsRekeying = o.hasRekeyFile()
+	r.IsRekeying, r.CanRefuseWrites = o.hasRekeyFile(), true
 	if q == Replicas {
 		r.Replica = o.replica()
 	}

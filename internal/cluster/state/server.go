@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"holdfast/internal/mariadb/options"
+	"holdfast/internal/nodestate"
 	"holdfast/internal/settings"
 )
 
@@ -133,6 +134,7 @@ func (o *Observation) Server() (Server, error) {
 	}
 	var rows, members [][]string
 	var err error
+	hadMark := o.Stat(nodestate.ReadOnlyFile).Exists
 	Together(
 		func() { rows, err = o.Query(ServerQuery, quickQuery) },
 		func() { members, _ = o.Query(MembersQuery, quickQuery) })
@@ -149,6 +151,7 @@ func (o *Observation) Server() (Server, error) {
 		}
 	}
 	s := NewServer(values, members)
+	s.IsReadOnly = s.IsReadOnly && !hadMark && !o.Stat(nodestate.ReadOnlyFile).Exists
 	s.OptionFiles, s.LacksLogs = files, values["log_bin"] == "OFF"
 	return s, nil
 }

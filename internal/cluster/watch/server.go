@@ -86,7 +86,11 @@ func (s *serverSource) connectAndQuery(ctx context.Context, socket string) (a se
 
 // query ends the session after an error, or if it would take the last connection from a client or an administrator.
 func (s *serverSource) query(ctx context.Context) (state.Server, error) {
+	hadMark := mariadb.HasReadOnlyMark()
 	values, err := s.conn.Values(ctx, sessionSettings, statusQuery, variableQuery)
+	if err == nil && (hadMark || mariadb.HasReadOnlyMark()) {
+		values["read_only"] = "OFF"
+	}
 	var members [][]string
 	if err == nil && values["wsrep_ready"] == "ON" {
 		if members, err = s.conn.Query(ctx, state.MembersQuery); mariadb.Number(err) != 0 { // it is not ready any more

@@ -6,6 +6,7 @@ import (
 
 	"holdfast/agents/galera/files"
 	"holdfast/agents/galera/service"
+	"holdfast/agents/internal/admission"
 	"holdfast/agents/internal/arbitrator"
 	"holdfast/agents/internal/monitor"
 	"holdfast/agents/internal/process"
@@ -236,6 +237,8 @@ type Host interface {
 	MayWriteFile(path, user string) bool
 	// PublishSocket stores the path of the server's socket for the programs that move floating IPs.
 	PublishSocket(socket string) error
+	// Closure returns what a server must not do until its node has the floating IP; nil if no such address follows the servers.
+	Closure(ctx context.Context) *admission.Closure
 	// MembershipTimeout returns the time after which the running Corosync loses a silent node.
 	MembershipTimeout(ctx context.Context) (time.Duration, error)
 	// NotifyService returns when holdfast-takeover.service has set whether the server's new sessions wait.

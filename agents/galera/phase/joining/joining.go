@@ -136,9 +136,9 @@ func completePromotion(ctx context.Context, n *local.Node) error {
 	if err := n.Saved.Enter(phase.Member); err != nil {
 		return err
 	}
-	// A load balancer uses a promoted server at once.
+	// A server that was started by hand has no waits yet, and a load balancer uses a promoted server at once.
 	if err := errors.Join(n.Host.PublishSocket(n.Socket), n.Host.NotifyService()); err != nil {
-		n.Log.Warn("clients of this node's own address may read old data; see systemctl status holdfast-takeover.socket", "error", err)
+		n.Log.Warn("the sessions of the server are not checked; see systemctl status holdfast-takeover.socket", "error", err)
 	}
 	return makePromotable(ctx, n)
 }

@@ -161,6 +161,12 @@ func (w *startWatch) start(ctx context.Context, own datadir.Report, options serv
 	if err := w.Server.Prepare(ctx, w.ServerOptions()); err != nil {
 		return err
 	}
+	if options.Closure = w.Host.Closure(ctx); options.Closure != nil {
+		var err error
+		if options.Own, err = w.Server.Config(ctx, w.ServerOptions()); err != nil {
+			return err
+		}
+	}
 	// The position changes as soon as the server starts. And without a report of this node no
 	// election takes place, so that no second node bootstraps.
 	if err := w.CIB.Update(ctx, w.CIB.Own().ReportDeletions()...); err != nil {

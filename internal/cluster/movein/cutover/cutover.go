@@ -117,7 +117,7 @@ func (c *cutover) run(ctx context.Context) error {
 	if hookError != nil {
 		hookError = fmt.Errorf("the switch is done, but some events are still disabled: %w; enable them with ALTER EVENT", hookError)
 	}
-	hookError = errors.Join(hookError, c.OnSwitch())
+	hookError = errors.Join(hookError, c.OnSwitch(), c.moveScheduler(ctx))
 	if err := c.compareRows(ctx, rest); err != nil {
 		return errors.Join(hookError, fmt.Errorf("the switch is done, but its last comparison has not ended: %w", err))
 	}

@@ -9,6 +9,7 @@ import (
 
 	"holdfast/internal/cluster/movein/dump"
 	"holdfast/internal/cluster/movein/oldserver"
+	"holdfast/internal/eventstate"
 	"holdfast/internal/mariadb"
 	"holdfast/internal/sqltext"
 )
@@ -60,4 +61,24 @@ func (c *cutover) copyEvent(ctx context.Context, conn *mariadb.Conn, name sqltex
 	return conn.Exec(ctx, "USE "+sqltext.QuoteName(name.Database),
 		fmt.Sprintf("SET sql_mode = '%s', time_zone = %s, character_set_client = %s, collation_connection = %s", mode, sqltext.QuoteText(zone), charset, collation),
 		strings.Replace(s.String(), "CREATE", "CREATE OR REPLACE", 1))
+}
+
+// reopenScheduler is a part of [Result.Reopen] if a switch has stopped the scheduler of the old server.
+const reopenScheduler = ", GLOBAL event_scheduler = ON"
+
+// hadScheduler also knows what an earlier, interrupted switch has found.
+func (r Result) hadScheduler() bool { return strings.Contains(r.Reopen, reopenScheduler) }
+
+// moveScheduler turns the scheduler of the cluster on, if the old server had one. The node with the floating IP then starts it.
+func (c *cutover) moveScheduler(ctx context.Context) error {
+	if !c.hadScheduler() {
+		return nil
+	}
+	err := c.Cluster.WithSession(ctx, func(conn *mariadb.Conn) error {
+		return conn.Exec(ctx, append(eventstate.Create(), eventstate.TurnOn)...)
+	})
+	if err != nil {
+		return fmt.Errorf("the switch is done, but no event runs: %w; run SET GLOBAL event_scheduler=ON through the floating IP", err)
+	}
+	return nil
 }

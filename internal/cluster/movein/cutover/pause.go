@@ -110,7 +110,7 @@ func (c *cutover) closeOldServer(ctx context.Context, t *follow.Turn) error {
 	}
 	closing, reopen := "SET GLOBAL read_only = ON, GLOBAL tx_read_only = ON", "SET GLOBAL read_only = OFF, GLOBAL tx_read_only = OFF"
 	if rows[0][0] == "ON" {
-		closing, reopen = closing+", GLOBAL event_scheduler = OFF", reopen+", GLOBAL event_scheduler = ON"
+		closing, reopen = closing+", GLOBAL event_scheduler = OFF", reopen+reopenScheduler
 	}
 	var accounts []string
 	for _, row := range rows[1:] {

@@ -25,6 +25,10 @@ func (r Result) Print(out io.Writer, isComplete bool) {
 	}
 	fmt.Fprintf(out, "switched after a pause of %.1f s; the old server refuses writes, and the following has ended\n", r.Pause)
 	if len(r.Events) > 0 {
-		fmt.Fprintf(out, "WARNING: events that run only on this node, and only with event_scheduler=ON: %s; enable them on all nodes as in \"Scheduled events\" of the handbook\n", strings.Join(r.Events, ", "))
+		effect := "the scheduler of the old server was off, so it stays as it is in the cluster"
+		if r.hadScheduler() {
+			effect = "the enabled ones run on the node with the floating IP"
+		}
+		fmt.Fprintf(out, "events: %s; %s\n", strings.Join(r.Events, ", "), effect)
 	}
 }

@@ -6,11 +6,12 @@ import (
 	"slices"
 	"strings"
 
+	"holdfast/internal/eventstate"
 	"holdfast/internal/sqltext"
 )
 
 // FollowDatabase has the position of a cluster that follows an old server.
-const FollowDatabase = "holdfast_follow"
+const FollowDatabase = eventstate.FollowDatabase
 
 // ErrNotRows is the error for a write that the binary log has as a statement. Its result would depend on the server.
 var ErrNotRows = errors.New("the old server has logged a write as a statement instead of its rows")

@@ -77,14 +77,14 @@ const (
 	lostLabels    = "ENUM and SET columns whose labels have a question mark in the place of a character: %s; " + dumpExactly
 	lostOffset    = "tables with TIMESTAMP values in an unknown time zone: %s; dump without --skip-tz-utc"
 
-	lostMySQLDigits = "FLOAT columns whose values the dump has rounded to six digits: %s; change them to DOUBLE on the old server, " +
-		"and dump again"
+	lostMySQLDigits = "FLOAT columns whose values the dump has rounded to six digits: %s; " +
+		"change them to DOUBLE on the old server, and dump again"
 )
 
 // The formats of the warnings.
 const (
 	warnedKey      = "tables without a primary key: %s; a large change of such a table stops all writes, so add a key with ALTER TABLE ... ADD PRIMARY KEY"
-	warnedEvent    = `events that can run on this node only: %s; enable them on all nodes as in "Scheduled events" of the handbook`
+	warnedEvent    = "events: %s; they run on the node with the floating IP if the scheduler is on: SET GLOBAL event_scheduler=ON"
 	warnedSequence = "sequences that get NOCACHE, because Galera refuses a cache: %s; if gaps are acceptable, use ALTER SEQUENCE ... INCREMENT BY 0 CACHE 1000"
 	warnedFloat    = "FLOAT columns: %s; they get the values of the dump, which has at most six of the old server's digits"
 	warnedRenamed  = "collations of MySQL that get their counterpart in MariaDB: %s"

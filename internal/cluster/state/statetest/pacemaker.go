@@ -117,6 +117,9 @@ func (m *Machine) SetSimulation(resource, node string) {
 
 // AddReader adds a floating IP for reading, which runs at its home.
 func (m *Machine) AddReader(address, home string) {
+	if !strings.Contains(m.CIB, "single_writer") {
+		m.Replace(&m.CIB, `<nvpair name="fresh_reads"`, `<nvpair name="single_writer" value="true"/><nvpair name="fresh_reads"`)
+	}
 	m.addFloatingIP("reader-"+address, address, home, "resource-stickiness=1 failure-timeout=600s", `<rsc_location id="reader-`+address+`-home" node="`+home+`"/>`)
 }
 
