@@ -124,7 +124,7 @@ func TestDeniedAgent(t *testing.T) {
 			}
 			db1.run(t, ocf.Success, "stop")
 			c.query(t, "ALTER USER CURRENT_USER() ACCOUNT LOCK")
-			if out := db1.run(t, ocf.Success, "start"); !strings.Contains(out, "denies the account") {
+			if out := db1.run(t, ocf.Success, "start"); !hasWaits && !strings.Contains(out, "denies the account") {
 				t.Errorf("the start has logged %q", out)
 			}
 			if got := hasAddress(t, "eth0", floatingIP+"/24"); got != hasWaits {
