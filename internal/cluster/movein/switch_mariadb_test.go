@@ -112,6 +112,9 @@ func (m *move) testSwitch(t *testing.T) {
 		t.Errorf("the cluster has %d of %d acknowledged writes: %v", rows, acknowledged, err)
 	}
 	m.checkSame(t, "SELECT db, name, body, definer, starts, status FROM mysql.event ORDER BY 1, 2")
+	if got := m.cluster.Query(t, "SELECT is_wanted FROM mysql.holdfast_scheduler"); got != "1" {
+		t.Errorf("the scheduler of the cluster is %q, although the old server had one", got)
+	}
 	servers{m.old, m.peer}.checkSame(t, "SELECT next_not_cached_value FROM later.numbers")
 	const gtids = "SET wsrep_sync_wait = 1; SELECT @@gtid_binlog_state"
 	if first, second := m.cluster.Query(t, gtids), m.peer.Query(t, gtids); first != second || !strings.HasPrefix(first, "0-1-") || strings.Contains(first, ",") {
