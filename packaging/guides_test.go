@@ -98,8 +98,8 @@ func TestGuidesCreateTheResourcesOfTheScript(t *testing.T) {
 	script = regexp.MustCompile(`gcomm://\S+`).ReplaceAllString(script, "gcomm://db1,db2,db3")
 	script = regexp.MustCompile(`.*192\.168\.205\.8[2-4].*`).ReplaceAllString(script, "") // the guide creates one address for reading
 	want := pcsCommands(script, `resource create|constraint (colocation|order|location (vip|reader-\S+|add))`)
-	if len(want) != 13 {
-		t.Fatalf("the script creates %q, want three resources and ten constraints", want)
+	if len(want) != 14 {
+		t.Fatalf("the script creates %q, want three resources and eleven constraints", want)
 	}
 	for file, want := range map[string][]string{
 		"../docs/by-hand.md": want, "man/ocf_holdfast_galera.7": {want[4], want[6], want[0]}, "man/ocf_holdfast_IPaddr2.7": {want[1], want[5]},

@@ -78,6 +78,8 @@ func TestAlertRules(t *testing.T) {
 		{"fencing takes long", "2m", map[string]string{`12 ha_cluster_node_fencing ,node="db3",fencing="pending"`: always}, ""},
 		{"unfit", "20m", map[string]string{`1 ha_cluster_node_fitness ,node="db3",fitness="unfit"`: always}, "NodeUnfit:warning"},
 		{"queue", "20m", map[string]string{`1 ha_cluster_node_queue ,node="db3"`: "2000x300"}, "NodeLags:warning"},
+		{"differs", "2m", map[string]string{`1 ha_cluster_node_different_object ,node="db3",object="shop.k"`: always}, "NodeDiffers:warning"},
+		{"outvoted", "1m", map[string]string{`1 ha_cluster_node_outvoted ,node="db3"`: always}, "NodeOutvoted:warning"},
 		{"link", "2m", map[string]string{`1 ha_cluster_node_link_problem ,node="db3"`: always}, "BadLink:warning"},
 		{"certificate for 31 days", "20m", map[string]string{`1 ha_cluster_node_certificate_expiry ,node="db3"`: "2678400x300"}, ""},
 		{"certificate for 29 days", "20m", map[string]string{`1 ha_cluster_node_certificate_expiry ,node="db3"`: "2505600x300"}, "CertificateExpires:warning"},

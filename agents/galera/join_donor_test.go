@@ -19,6 +19,7 @@ func TestPreferredDonors(t *testing.T) {
 		{"no floating IP", func(s *simulation) { s.floatingIP = "" }, []string{"db1", "db2"}},
 		{"the other server is unfit", func(s *simulation) { s.attrs["db2"]["galera-unfit"] = "true" }, nil},
 		{"the other server has failed", func(s *simulation) { s.node("db2").failed = true }, nil},
+		{"the other server differs", func(s *simulation) { s.attrs["db2"]["holdfast-differs"] = "true" }, []string{"db1"}},
 		{"the administrator has chosen a donor", func(s *simulation) { s.node("db3").configuredDonor = "db1" }, nil},
 	} {
 		t.Run(test.name, func(t *testing.T) {

@@ -1,8 +1,10 @@
 // Command notify is the server's wsrep_notify_cmd. It passes each view to holdfast-takeover.service, and waits until
-// the service has acted on it. The server commits nothing of the new view before this program has ended.
+// the service has acted on it. The server commits nothing of the new view before this program has ended. So it also
+// ends the vote on DDL here, which all servers must do at one position.
 package main
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"os"
@@ -12,6 +14,7 @@ import (
 
 	"holdfast/agents/internal/lease"
 	"holdfast/internal/proc"
+	"holdfast/internal/vote"
 )
 
 // timeout limits the wait, because the server has no limit of its own. A service that is late still gets the view.
@@ -22,9 +25,18 @@ func main() {
 	if !slices.Contains(args, "--primary") {
 		return // only the state of the server has changed
 	}
+	ended := make(chan error)
+	go func() { // beside the takeover, which must not wait
+		ctx, cancel := context.WithTimeout(context.Background(), timeout)
+		defer cancel()
+		ended <- vote.EndAtView(ctx, vote.File, args)
+	}()
 	server, err := findServer(fmt.Sprint(os.Getppid()))
 	if err == nil {
 		err = lease.Send(lease.Socket, append([]string{server}, args...), timeout)
+	}
+	if err := <-ended; err != nil {
+		fmt.Fprintf(os.Stderr, "holdfast: could not end the vote on DDL at this view: %v; holdfast-cluster.service ends it\n", err)
 	}
 	if err != nil {
 		fmt.Fprintf(os.Stderr, "holdfast: the early takeover did not get Galera's view: %v; see systemctl status holdfast-takeover.socket holdfast-takeover.service\n", err)

@@ -16,6 +16,7 @@ import (
 	"holdfast/internal/cluster/check"
 	"holdfast/internal/cluster/config"
 	"holdfast/internal/cluster/convert"
+	"holdfast/internal/cluster/equal"
 	"holdfast/internal/cluster/host"
 	"holdfast/internal/cluster/state"
 	"holdfast/internal/cluster/step"
@@ -30,6 +31,7 @@ type result struct {
 	host.Result
 	Findings []check.Finding `json:"findings,omitempty"`
 	Tables   *convert.Result `json:"tables,omitempty"`
+	Compared *equal.Result   `json:"compared,omitempty"`
 	Error    string          `json:"error,omitempty"`
 }
 
@@ -41,6 +43,7 @@ type action struct {
 	format   string
 	findings []check.Finding
 	tables   *convert.Result
+	compared *equal.Result
 }
 
 // define completes a command. It adds the options of all actions, and the command calls do, and prints the result.
@@ -66,7 +69,7 @@ func (a *action) define(c *cobra.Command, do func(ctx context.Context, args []st
 			return err
 		}
 		r := result{Action: c.Name(), Node: machine.Node, DryRun: a.task.DryRun, Result: a.runner.Result, Findings: a.findings, Tables: a.tables}
-		if err != nil {
+		if r.Compared = a.compared; err != nil {
 			r.Error = err.Error()
 		}
 		return cmp.Or(err, cli.PrintJSON(c.OutOrStdout(), r))

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"holdfast/crmbridge/incident"
+	"holdfast/internal/equality"
 	"holdfast/internal/findings"
 	"holdfast/internal/verdict"
 	"holdfast/tests/golden"
@@ -45,7 +46,8 @@ func TestPage(t *testing.T) {
 		FloatingIPs: []verdict.FloatingIP{{Address: "192.0.2.70", Holder: "db1"}},
 		Nodes: []verdict.Node{
 			{Name: "db1", Role: verdict.Promoted, Fitness: "good", Vote: verdict.ByServer, Fencing: verdict.FencingReady, Queue: new(int64(7)), CertificateEnd: end.At},
-			{Name: "db2", Role: verdict.Unclean, Vote: verdict.NoVote, Fencing: verdict.FencingFailed, LinkProblem: "it loses packets"},
+			{Name: "db2", Role: verdict.Unclean, Vote: verdict.NoVote, Fencing: verdict.FencingFailed, LinkProblem: "it loses packets",
+				Outvoted: "db2 was outvoted", Difference: equality.NewRecord("db1", []equality.Object{{Kind: "table", Database: "shop", Name: "k"}})},
 			{Name: "db3", Role: verdict.Standby, Disks: []findings.Disk{{Directory: "/var/lib/mysql", Size: 900, Free: 400, Logs: 100}}},
 		},
 	})

@@ -26,6 +26,7 @@ func (p page) writeVerdict(v verdict.Verdict) {
 	p.writeGauge("ha_cluster_backup_cluster_problems", "Number of problems of the backups, according to the node with the newest information.", float64(v.BackupProblems))
 	p.writeNodes(v.Nodes)
 	p.writeDisks(v.Nodes)
+	p.writeDifferences(v.Nodes)
 	holders, successors := map[labels]float64{}, map[labels]float64{}
 	for _, ip := range v.FloatingIPs {
 		for _, n := range v.Nodes {
@@ -92,4 +93,17 @@ func number(is bool) float64 {
 		return 1
 	}
 	return 0
+}
+
+func (p page) writeDifferences(nodes []verdict.Node) {
+	counts, objects, outvoted := map[labels]float64{}, map[labels]float64{}, map[labels]float64{}
+	for _, n := range nodes {
+		counts[labels{n.Name}], outvoted[labels{n.Name}] = float64(n.Difference.Count), number(n.Outvoted != "")
+		for _, o := range n.Difference.Objects {
+			objects[labels{n.Name, o.String()}] = 1
+		}
+	}
+	p.writeGauges("ha_cluster_node_differences", "Number of objects in which each node is known to differ from the others.", counts, "node")
+	p.writeGauges("ha_cluster_node_different_object", "The first objects in which a node differs. The value is always 1.", objects, "node", "object")
+	p.writeGauges("ha_cluster_node_outvoted", "1 for ten minutes after a node was outvoted on DDL of a client.", outvoted, "node")
 }

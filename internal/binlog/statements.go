@@ -108,3 +108,31 @@ func DescribeRefusal(message string) string {
 	}
 	return Shorten(Printable(message), 300)
 }
+
+// LastDefinition returns the last DDL before an offset of a file, as it was written; the zero value if there is none. It
+// also returns the zero value if a transaction with a seqno up to after follows it.
+func LastDefinition(ctx context.Context, path string, offset, after int64) (last Statement, err error) {
+	var current Transaction
+	err = ReadEvents(ctx, path, func(e Event) bool {
+		switch {
+		case e.offset >= offset:
+			return false
+		case e.kind == gtidEvent:
+			current = Transaction{GTID: e.GTID, Time: e.Time, IsDDL: e.isStandalone}
+		case e.kind == queryEvent && current.IsDDL:
+			last = Statement{Transaction: current, Database: e.database, Text: e.text}
+		case e.kind == xidEvent && e.xid <= after:
+			last = Statement{}
+		}
+		return true
+	})
+	return last, err
+}
+
+// DescribeStatement returns the begin of a statement for a message. It has no value, and so no password.
+func DescribeStatement(statement string) string {
+	return Shorten(withoutValues(definer.ReplaceAllString(statement, " ")), 200)
+}
+
+// definer matches the clauses that the server adds before the name of a view or a trigger.
+var definer = regexp.MustCompile(`(?i) (ALGORITHM|DEFINER) ?= ?\S+`)

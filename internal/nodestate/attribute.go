@@ -46,6 +46,16 @@ const (
 	Inconsistent = "inconsistent"
 )
 
+// The permanent attributes that belong to no resource. holdfast-cluster.service sets them.
+const (
+	// Differs is set on a node that is known to differ from the others; see [equality.Record].
+	Differs = "holdfast-differs"
+	// Outvoted has the time and a description of the last DDL for which the node was outvoted, if a client got a wrong answer.
+	Outvoted = "holdfast-outvoted"
+	// Repaired has the time and the cause of the last state transfer that has repaired the node.
+	Repaired = "holdfast-repaired"
+)
+
 const (
 	// Chosen is the value of Bootstrap on a node that an operator chose.
 	Chosen = "true"

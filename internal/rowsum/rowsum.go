@@ -55,17 +55,17 @@ func Columns(ctx context.Context, conn *mariadb.Conn, table sqltext.TableName) (
 
 // Read sums up the rows of from, which is a quoted table with its clauses.
 func Read(ctx context.Context, conn *mariadb.Conn, from string, columns []Column) (Sum, error) {
-	return addUp(ctx, conn, hash(columns), from)
+	return addUp(ctx, conn, Hash(columns), from)
 }
 
 // ReadFirst sums up the rows that are stored first, partition by partition. Only with a key are they the same on each server.
 func ReadFirst(ctx context.Context, conn *mariadb.Conn, table sqltext.TableName, columns []Column, count int) (Sum, error) {
 	// With an index, the order would depend on the optimizer.
-	return addUp(ctx, conn, "hash", fmt.Sprintf("(SELECT %s AS hash FROM %s USE INDEX () LIMIT %d) AS hashes", hash(columns), table.Quoted(), count))
+	return addUp(ctx, conn, "hash", fmt.Sprintf("(SELECT %s AS hash FROM %s USE INDEX () LIMIT %d) AS hashes", Hash(columns), table.Quoted(), count))
 }
 
-// hash returns the expression for the hash of a row.
-func hash(columns []Column) string {
+// Hash returns the expression for the hash of a row.
+func Hash(columns []Column) string {
 	values := []string{"''"}
 	for _, c := range columns {
 		values = append(values, c.expression())

@@ -119,6 +119,9 @@ func (j judgement) warnings(v Verdict) []string {
 	return append(warnings, j.Problems...)
 }
 
+// DifferenceRemedy names no node, because a repair gives up what the other nodes have.
+const DifferenceRemedy = "if this lasts, decide which node is right, and run: holdfast-cluster repair --from NODE"
+
 func (j judgement) nodeWarnings(facts NodeFacts, n Node) []string {
 	var warnings []string
 	add := func(text string) { warnings = append(warnings, withoutLossOfData(text)) }
@@ -141,6 +144,14 @@ func (j judgement) nodeWarnings(facts NodeFacts, n Node) []string {
 	}
 	if n.LinkProblem != "" {
 		add(n.Name + ": " + n.LinkProblem)
+	}
+	if d := n.Difference; d.Count > 0 && n.Name == j.holder {
+		add(d.Describe(n.Name) + ", and has the floating IP, so clients do not see what " + d.From + " has; " + DifferenceRemedy)
+	} else if d.Count > 0 {
+		add(d.Describe(n.Name) + "; " + DifferenceRemedy)
+	}
+	if n.Outvoted != "" {
+		add(n.Outvoted + "; its client may have got a wrong answer, so look at the object")
 	}
 	for _, disk := range n.Disks {
 		if f := disk.Judge(n.Name); f.Grade != findings.OK {

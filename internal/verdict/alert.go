@@ -13,6 +13,8 @@ type Gist struct {
 	HasFailedFencing bool  `json:"failed_fencing"`
 	// FullDisks has the node and the grade of each disk that fills up. Another warning must not hide it for days.
 	FullDisks string `json:"full_disks,omitempty"`
+	// Unequal has the nodes that differ or were outvoted, for the same reason.
+	Unequal string `json:"unequal,omitempty"`
 }
 
 // Gist returns the gist of the verdict.
@@ -20,6 +22,9 @@ func (v Verdict) Gist() Gist {
 	g := Gist{Level: v.Level, SurvivesLoss: v.SurvivesLoss}
 	for _, n := range v.Nodes {
 		g.HasFailedFencing = g.HasFailedFencing || n.Fencing == FencingFailed
+		if n.Difference.Count > 0 || n.Outvoted != "" {
+			g.Unequal += n.Name + " "
+		}
 		for _, disk := range n.Disks {
 			if grade := disk.Judge(n.Name).Grade; grade != findings.OK {
 				g.FullDisks += n.Name + ":" + string(grade) + " "

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"holdfast/internal/backupstatus"
+	"holdfast/internal/equality"
 	"holdfast/internal/findings"
 	"holdfast/internal/fitness"
 )
@@ -47,6 +48,8 @@ type NodeFacts struct {
 	Device                *findings.Device // nil if the cluster has none
 	HasFailedFencing      bool             // the last attempt to fence this node
 	LinkProblem           string
+	Difference            equality.Record
+	Outvoted              string  // the recent DDL for which a client got a wrong answer, as a sentence
 	Report                *Report // nil if there is no recent one
 }
 

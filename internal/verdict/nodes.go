@@ -90,6 +90,7 @@ func (j judgement) judgeNode(facts NodeFacts, addresses []FloatingIP) Node {
 	n := Node{
 		Name: facts.Name, Role: facts.Role, Cause: facts.Fitness.Cause, Reason: withoutLossOfData(facts.Reason), Vote: j.vote(facts.Name),
 		Fencing: j.fencing(facts), FloatingIPs: []string{}, HasReported: facts.Report != nil, LinkProblem: facts.LinkProblem,
+		Difference: facts.Difference, Outvoted: facts.Outvoted,
 	}
 	if facts.HasServer && facts.IsOnline { // a lost node has no attributes
 		n.Fitness = cmp.Or(string(facts.Fitness.Level), "good")

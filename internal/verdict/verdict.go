@@ -12,6 +12,7 @@ import (
 	"slices"
 	"time"
 
+	"holdfast/internal/equality"
 	"holdfast/internal/findings"
 	"holdfast/internal/fitness"
 )
@@ -69,6 +70,8 @@ type Node struct {
 	LinkProblem    string          `json:"link_problem,omitempty"`
 	CertificateEnd time.Time       `json:"certificate_end,omitzero"`
 	Disks          []findings.Disk `json:"disks,omitempty"`
+	Difference     equality.Record `json:"differs,omitzero"`
+	Outvoted       string          `json:"outvoted,omitempty"`
 }
 
 // Vote is what votes for a node in Galera.

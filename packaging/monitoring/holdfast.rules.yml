@@ -49,6 +49,20 @@ groups:
         annotations:
           summary: The disk of {{ $labels.directory }} on {{ $labels.node }} is 80% full or more, and binary logs take {{ $value | humanizePercentage }} of it.
           description: Enlarge it. holdfast-cluster status has the command that deletes old logs safely. Do not delete them by hand.
+      # What one statement has caused is usually repaired by then.
+      - alert: HoldfastNodeDiffers
+        expr: max by (job, cluster, node, object) (ha_cluster_node_different_object)
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: The node {{ $labels.node }} differs from the others in {{ $labels.object }}.
+          description: Run holdfast-cluster compare. Decide which node is right, and run holdfast-cluster repair --from NODE.
+      - alert: HoldfastNodeOutvoted
+        expr: max by (job, cluster, node) (ha_cluster_node_outvoted) == 1
+        labels: {severity: warning}
+        annotations:
+          summary: The node {{ $labels.node }} was outvoted on DDL, so a client may have got a wrong answer.
+          description: holdfast-cluster status names the statement. Look at its object.
       - alert: HoldfastNoRedundancy
         expr: max by (job, cluster) (ha_cluster_survives_loss) == 0 and max by (job, cluster) (ha_cluster_can_commit) == 1
         for: 5m

@@ -25,7 +25,8 @@ type difference struct {
 func differences() []difference {
 	const (
 		rows   = "INSERT INTO t VALUES (1, 0), (2, 0);\n"
-		values = "\\! { $SAME 'SELECT x FROM t WHERE id = 1'; $OTHER 'SELECT x FROM t WHERE id = 1'; } | uniq | wc -l"
+		count  = "{ $SAME 'SELECT x FROM t WHERE id = 1'; $OTHER 'SELECT x FROM t WHERE id = 1'; } | uniq | wc -l"
+		values = "\\! for i in $(seq 60); do [ $(" + count + ") = 1 ] && break; sleep 0.5; done; " + count // the repair takes some seconds
 	)
 	return []difference{
 		{"another engine", "CREATE TABLE a (id INT) ENGINE=MyISAM; CREATE TABLE b (id INT) ENGINE=Aria; CREATE TABLE c (id INT) ENGINE=MEMORY;", "", "4165 4165 4165"},
@@ -47,9 +48,9 @@ func differences() []difference {
 		{"a table without", "CREATE TABLE a (v INT); INSERT INTO a VALUES (1), (1); DELETE FROM a LIMIT 1;\n\\! $OTHER 'SELECT * FROM a'", "1", "1"},
 		{"`SET GLOBAL", "\\! $ROOT 'SET GLOBAL max_error_count=99'; $OTHER 'SELECT @@max_error_count'; $ROOT 'SET GLOBAL max_error_count=DEFAULT'", "99", "64"},
 
-		{"`ADD COLUMN", rows + "ALTER TABLE t ADD x UUID DEFAULT UUID();\n" + values, "1", "2"},
-		{"`ADD COLUMN", rows + "ALTER TABLE t ADD x DOUBLE DEFAULT RAND();\n" + values, "1", "2"},
-		{"`ADD COLUMN", rows + "SET timestamp=1600000000.5; ALTER TABLE t ADD x DATETIME(6) DEFAULT NOW(6);\n" + values, "1", "2"},
+		{"`ADD COLUMN", rows + "ALTER TABLE t ADD x UUID DEFAULT UUID();\n" + values, "1", "1"},
+		{"`ADD COLUMN", rows + "ALTER TABLE t ADD x DOUBLE DEFAULT RAND();\n" + values, "1", "1"},
+		{"`ADD COLUMN", rows + "SET timestamp=1600000000.5; ALTER TABLE t ADD x DATETIME(6) DEFAULT NOW(6);\n" + values, "1", "1"},
 		{"`ADD COLUMN", rows + "ALTER TABLE t ADD x UUID; ALTER TABLE t ALTER x SET DEFAULT UUID(); UPDATE t SET x = DEFAULT;\n" + values, "1", "1"},
 		{"`CREATE TABLE", "CREATE TABLE a ENGINE=MyISAM SELECT 1 AS id;\n\\! $OTHER 'SELECT * FROM a'; $ROOT 'SET wsrep_on=0, sql_log_bin=0; DROP TABLE a'", "1", "1146"},
 		{"a write to", "\\! $ROOT 'UPDATE mysql.db SET Grant_priv = \"Y\" WHERE User = \"app\"'; $OTHER_ROOT 'SELECT Grant_priv FROM mysql.db WHERE User = \"app\"'; " +

@@ -107,25 +107,6 @@ func testSchemaChange(t *testing.T, f *fixture) {
 	verify()
 	f.checkEverywhere(t, form, "bigint(20)"+rest)
 	f.checkEqualDumps(t, "shop")
-	f.testDifferentRows(t, findCommands(t, schemaGuide, tool))
 	f.runEverywhere(t, "SET GLOBAL wsrep_slave_threads="+appliers)
 	f.runSQL(t, "db1", "DROP DATABASE shop; DROP USER shop")
-}
-
-// testDifferentRows lets check find a column with other values on each node, and tries both remedies. tool is the recipe for a copy.
-func (f *fixture) testDifferentRows(t *testing.T, tool string) {
-	t.Helper()
-	const different, same = `WRONG +rows +the nodes have different values in shop.orders \((token|weight)\),`, `ok +rows +the nodes have the same first 10 rows`
-	holder, others := f.holder(t)
-	f.runSQL(t, holder, "DELETE FROM shop.orders WHERE id > 5000; ALTER TABLE shop.orders ADD token UUID DEFAULT UUID()")
-	f.checkExit(t, others[0], 1, "holdfast-cluster check", different)
-	f.runSQL(t, holder, "UPDATE shop.orders SET token = DEFAULT")
-	checkMatches(t, f.runCheck(t.Context(), others[0]), same)
-
-	const seen = "SELECT SUM(CRC32(weight)) FROM shop.orders"
-	want := f.runSQL(t, holder, "ALTER TABLE shop.orders ADD weight DOUBLE DEFAULT RAND();"+seen)
-	f.checkExit(t, holder, 1, "holdfast-cluster check", different)
-	must(t, f.asShop(t, strings.Replace(tool, "'MODIFY total BIGINT NOT NULL'", "ENGINE=InnoDB", 1)).Run())
-	checkMatches(t, f.runCheck(t.Context(), holder), same)
-	f.checkEverywhere(t, seen, want)
 }

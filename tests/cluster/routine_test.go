@@ -61,6 +61,7 @@ func routineCases() []routineCase {
 		oneServerCases(),
 		tableCases(),
 		idCases(),
+		equalCases(),
 		fitnessCases(),
 		slowCases(),
 		stuckCases(),

@@ -2,55 +2,26 @@ package compare
 
 import (
 	"context"
-	"encoding/json"
-	"slices"
-	"strings"
 
 	"holdfast/internal/backup/server"
-	"holdfast/internal/sqltext"
+	"holdfast/internal/definition"
 )
-
-// accountsQuery selects the rows of the privilege tables: the name of the table, the host, the user,
-// and the rest. SHOW GRANTS would need a server that has loaded these tables.
-const accountsQuery = `SELECT 'global', Host, User, Priv FROM mysql.global_priv;
-SELECT 'db', Host, User, db.* FROM mysql.db;
-SELECT 'table', Host, User, Db, Table_name, Table_priv, Column_priv FROM mysql.tables_priv;
-SELECT 'column', Host, User, Db, Table_name, Column_name, Column_priv FROM mysql.columns_priv;
-SELECT 'routine', Host, User, Db, Routine_name, Routine_type, Proc_priv FROM mysql.procs_priv AS g WHERE NOT EXISTS
-	(SELECT 1 FROM mysql.proc AS p WHERE p.db = g.Db AND p.name = g.Routine_name AND p.definer = CONCAT(g.User, '@', g.Host));
-`
 
 // readAccounts adds the users and roles to definitions.
 func readAccounts(ctx context.Context, c server.Client, definitions map[object]reading) error {
-	rows, err := c.QueryLong(ctx, accountsQuery)
+	rows, err := c.QueryLong(ctx, definition.AccountsQuery)
 	if err != nil {
 		return err
 	}
-	digests := map[object][]string{}
-	for _, row := range rows {
-		host, user := row[1], row[2]
-		if user == "mariadb.sys" || user == "debian-sys-maint" { // the packages maintain them on each node
-			continue
-		}
-		if row[0] == "global" {
-			row[3] = withoutLocalProperties(row[3])
-		}
-		account := newAccount(user, host)
-		digests[account] = append(digests[account], digest(strings.Join(row, "\x00")))
-	}
-	for account, list := range digests {
-		slices.Sort(list)
-		definitions[account] = reading{digest: digest(strings.Join(list, ""))}
+	for name, text := range definition.Accounts(rows) {
+		definitions[object{kind: kindAccount, name: name}] = reading{digest: digest(text)}
 	}
 	return nil
 }
 
 // newAccount returns the object of a user, or of a role, which has no host.
 func newAccount(user, host string) object {
-	if host == "" {
-		return object{kind: kindAccount, name: sqltext.QuoteText(user)}
-	}
-	return object{kind: kindAccount, name: sqltext.QuoteText(user) + "@" + sqltext.QuoteText(host)}
+	return object{kind: kindAccount, name: definition.AccountName(user, host)}
 }
 
 // roleGrant means that an account has a role.
@@ -81,27 +52,4 @@ func accountsWithOtherRoles(a, b map[roleGrant]bool) map[object]bool {
 		}
 	}
 	return accounts
-}
-
-// withoutLocalProperties returns the JSON of an account without what differs between correct copies.
-func withoutLocalProperties(text string) string {
-	var account map[string]any
-	decoder := json.NewDecoder(strings.NewReader(text))
-	decoder.UseNumber() // the privileges are 64 bits
-	if decoder.Decode(&account) != nil {
-		return text
-	}
-	delete(account, "version_id")
-	if account["password_last_changed"] != json.Number("0") { // 0 is PASSWORD EXPIRE
-		delete(account, "password_last_changed")
-	}
-	alternatives, _ := account["auth_or"].([]any)
-	for _, method := range append(slices.Clone(alternatives), account) {
-		method, _ := method.(map[string]any)
-		if plugin := method["plugin"]; plugin == "parsec" || plugin == "caching_sha2_password" { // with a random salt
-			delete(method, "authentication_string")
-		}
-	}
-	sorted, _ := json.Marshal(account) // it has been JSON
-	return string(sorted)
 }

@@ -4,11 +4,10 @@ import (
 	"context"
 	"crypto/sha256"
 	"fmt"
-	"regexp"
 	"strconv"
-	"strings"
 
 	"holdfast/internal/backup/server"
+	"holdfast/internal/definition"
 	"holdfast/internal/mariadb"
 	"holdfast/internal/sqltext"
 )
@@ -51,12 +50,12 @@ func readDefinitions(ctx context.Context, c server.Client) (Summary, []table, er
 		if err != nil {
 			return reading{}, err
 		}
-		return reading{digest: digest(withoutLocalOptions(rows[0][1]))}, nil
+		return reading{digest: digest(definition.WithoutLocalOptions(rows[0][1]))}, nil
 	})
 	if err != nil {
 		return Summary{}, nil, fmt.Errorf("read the definitions of the tables: %w", err)
 	}
-	rows, err := c.QueryLong(ctx, otherObjectsQuery())
+	rows, err := c.QueryLong(ctx, definition.WithoutFilesQuery()+definition.OfTablesQuery(sqltext.TableName{}))
 	if err != nil {
 		return Summary{}, nil, fmt.Errorf("read the databases, views, triggers, routines and events: %w", err)
 	}
@@ -73,16 +72,10 @@ func readDefinitions(ctx context.Context, c server.Client) (Summary, []table, er
 	return Summary{definitions: definitions, roles: roles}, tables, nil
 }
 
-// isUserDatabase returns the condition that a column has the name of a database of the users. The
-// server gives the prefix #mysql50# to a directory whose name it would not have chosen.
-func isUserDatabase(column string) string {
-	return fmt.Sprintf("BINARY %[1]s NOT IN ('mysql', 'sys', 'performance_schema', 'information_schema') AND %[1]s NOT LIKE '#mysql50#%%'", column)
-}
-
 // listTables returns the tables and sequences of the users, also those that cannot be opened.
 func listTables(ctx context.Context, c server.Client) ([]table, error) {
 	rows, err := c.QueryLong(ctx, "SELECT TABLE_SCHEMA, TABLE_NAME, TABLE_TYPE, ENGINE, IFNULL(DATA_LENGTH, 0) FROM information_schema.TABLES"+
-		" WHERE TABLE_TYPE <> 'VIEW' AND "+isUserDatabase("TABLE_SCHEMA")+";")
+		" WHERE TABLE_TYPE <> 'VIEW' AND "+definition.IsUserDatabase("TABLE_SCHEMA")+";")
 	tables := make([]table, len(rows))
 	for i, row := range rows {
 		tables[i] = table{object: object{kindTable, row[0], row[1]}, isSequence: row[2] == "SEQUENCE", engine: row[3]}
@@ -91,50 +84,8 @@ func listTables(ctx context.Context, c server.Client) ([]table, error) {
 	return tables, err
 }
 
-// The parts of SHOW CREATE TABLE in which correct copies differ. A newline in a comment or a default
-// value is written as \n.
-var (
-	counterOption   = regexp.MustCompile(`(\n\) ENGINE=\w+) AUTO_INCREMENT=\d+`)
-	directoryOption = regexp.MustCompile(` (DATA|INDEX) DIRECTORY ?= ?'[^']*'`)
-	autoPartitions  = regexp.MustCompile(`(?s)(\n PARTITION BY SYSTEM_TIME [^\n]*\bAUTO)\b.*`)
-)
-
-// withoutLocalOptions returns the definition of a table without what differs between correct copies.
-func withoutLocalOptions(definition string) string {
-	definition = counterOption.ReplaceAllString(definition, "$1")
-	definition = directoryOption.ReplaceAllString(definition, "")
-	return autoPartitions.ReplaceAllString(definition, "$1")
-}
-
 // digest returns a hash of a text.
 func digest(text string) string {
 	sum := sha256.Sum256([]byte(text))
 	return string(sum[:16])
-}
-
-// otherObjectsQuery returns statements that select the kind, the database, the name and a digest of
-// each object that is no table. They need not open what an object refers to, so a broken view has a
-// digest, too.
-func otherObjectsQuery() string {
-	var statements strings.Builder
-	add := func(kind, database, name, columns, from string) {
-		var hashes []string
-		for column := range strings.FieldsSeq(columns) {
-			hashes = append(hashes, "QUOTE(MD5("+column+"))")
-		}
-		fmt.Fprintf(&statements, "SELECT %s, %s, %s, MD5(CONCAT(%s)) FROM %s;\n", kind, database, name, strings.Join(hashes, ", "), from)
-	}
-	add("'database'", "''", "SCHEMA_NAME", "DEFAULT_COLLATION_NAME SCHEMA_COMMENT",
-		"information_schema.SCHEMATA WHERE "+isUserDatabase("SCHEMA_NAME"))
-	add("'view'", "TABLE_SCHEMA", "TABLE_NAME", "VIEW_DEFINITION CHECK_OPTION DEFINER SECURITY_TYPE ALGORITHM COLLATION_CONNECTION",
-		"information_schema.VIEWS WHERE "+isUserDatabase("TABLE_SCHEMA"))
-	add("'trigger'", "TRIGGER_SCHEMA", "TRIGGER_NAME",
-		"EVENT_MANIPULATION EVENT_OBJECT_TABLE ACTION_ORDER ACTION_TIMING ACTION_STATEMENT SQL_MODE DEFINER COLLATION_CONNECTION",
-		"information_schema.TRIGGERS WHERE "+isUserDatabase("TRIGGER_SCHEMA"))
-	add("LOWER(type)", "db", "name",
-		"is_deterministic param_list returns body definer sql_mode collation_connection aggregate",
-		"mysql.proc WHERE "+isUserDatabase("db"))
-	add("'event'", "db", "name", "body execute_at interval_value interval_field starts ends on_completion sql_mode comment time_zone",
-		"mysql.event WHERE (on_completion = 'PRESERVE' OR execute_at IS NULL AND ends IS NULL) AND "+isUserDatabase("db"))
-	return statements.String()
 }

@@ -55,7 +55,7 @@ func (c *checker) checkEqualRows() {
 			node, some(damaged[node], namedTables))
 	}
 	if len(different) > 0 {
-		c.wrongf(`the nodes have different values in %s, as after ADD COLUMN with a default such as UUID() or NOW(6); see "Different rows" in schema-changes.md`,
+		c.wrongf(`the nodes have different values in %s, as after ADD COLUMN with a default such as UUID() or NOW(6); run holdfast-cluster compare, and see equal-nodes.md`,
 			some(different, namedTables))
 	}
 	c.otherwise("the nodes have the same first %d rows (tables: %d; those that were changing, and were compared in part: %d)", state.SampledRows, equal+changing, changing)

@@ -22,6 +22,8 @@ func (p *planner) planAddress() {
 	// Only a good node has no galera-fitness. The score is below the stickiness, so it chooses the target of a move, but
 	// causes none.
 	p.addRule(state.VIP, "on-good", "score=50", "not_defined", nodestate.Name(state.Galera, nodestate.Fitness))
+	// The same for a node that is not known to differ. That outweighs a good server, because it decides what clients read.
+	p.addRule(state.VIP, "on-equal", "score=75", "not_defined", nodestate.Differs)
 }
 
 func (p *planner) addRule(resource, name string, rule ...string) {
@@ -81,7 +83,7 @@ func (p *planner) followServer(resource, attribute string) {
 	p.addRule(resource, "on-fit", "score=1000", attribute, "ne", "true")
 	// RESOURCE-takeover is 1 on the successor, which decides between equal nodes. It is also 1 on the node that has the
 	// address, so that it causes no move, even with the stickiness 1 of a reader address. It is 500 on a node that has
-	// taken the address. This outweighs the stickiness together with a home or a good server (at most 151), but not a
+	// taken the address. This outweighs the stickiness together with a home, or a good and equal server (at most 226), but not a
 	// server that is fit (1000).
 	if p.EarlyTakeover {
 		score := nodestate.Name(resource, nodestate.Takeover)

@@ -12,6 +12,8 @@ import (
 	"holdfast/internal/cluster/state/statetest"
 )
 
+const equalRule = "constraint location vip rule id=vip-on-equal-rule constraint-id=vip-on-equal score=75 not_defined holdfast-differs"
+
 func readReleased(t *testing.T, file string) string {
 	t.Helper()
 	text, err := os.ReadFile(file)
@@ -36,6 +38,7 @@ func TestReleasedClusterGetsAllParameters(t *testing.T) {
 		compare(t, plan.Pacemaker(s, cib), append(forEachNode("stonith update fence-NODE ... password_script=... ssl_insecure=1 ... password= op ..."),
 			"resource update galera ... restart_after=300 release_slow_node=true max_backlog=1024 overwrite_inconsistent=false fresh_reads=true tolerated_pause=5 op ...",
 			"resource update vip ... hand_over= drain_timeout=500 catch_up_timeout=500 early_takeover=true nic= op ...",
+			equalRule,
 		))
 	}
 }
@@ -52,7 +55,7 @@ func TestReleasedNodeKeepsItsConfiguration(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	compare(t, plan.Pacemaker(s, cib), []string{"resource update galera ... single_writer=true op ..."}) // it has READERS
+	compare(t, plan.Pacemaker(s, cib), []string{"resource update galera ... single_writer=true op ...", equalRule}) // it has READERS
 	m := statetest.New(t)
 	m.Node = "db2"
 	for _, file := range []string{state.OptionFile, state.CorosyncFile, state.BackupSettingsFile} {

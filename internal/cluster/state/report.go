@@ -12,6 +12,7 @@ import (
 
 	"holdfast/internal/backupstatus"
 	"holdfast/internal/cluster/config"
+	"holdfast/internal/equality"
 	"holdfast/internal/findings"
 	"holdfast/internal/mariadb/options"
 	"holdfast/internal/nodestate"
@@ -68,12 +69,13 @@ type Report struct {
 	Events       *Events           `json:"events,omitempty"`
 	LacksMetrics bool              `json:"no_metrics,omitempty"`
 
-	Replica   *Replica     `json:"replica,omitempty"`
-	Samples   *Samples     `json:"samples,omitempty"`
-	GTIDs     *GTIDs       `json:"gtids,omitempty"`
-	ClientTLS *ClientTLS   `json:"client_tls,omitempty"`
-	Fencing   *FenceReport `json:"fencing,omitempty"`
-	BackupRun *BackupRun   `json:"backup_run,omitempty"`
+	Equality  *equality.Pulse `json:"equality,omitempty"` // only in a pulse
+	Replica   *Replica        `json:"replica,omitempty"`
+	Samples   *Samples        `json:"samples,omitempty"`
+	GTIDs     *GTIDs          `json:"gtids,omitempty"`
+	ClientTLS *ClientTLS      `json:"client_tls,omitempty"`
+	Fencing   *FenceReport    `json:"fencing,omitempty"`
+	BackupRun *BackupRun      `json:"backup_run,omitempty"`
 }
 
 // Progress is the part of a node in its last request.
@@ -168,7 +170,7 @@ func (r *Report) SetServer(server Server, err error) {
 	if err != nil {
 		r.ServerError, r.IsServerSilent = err.Error(), errors.Is(err, ErrServerDown) || errors.Is(err, ErrSilent)
 	} else {
-		r.Server = &server
+		r.Server, r.Equality = &server, server.Pulse
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"holdfast/internal/equality"
 	"holdfast/internal/mariadb/options"
 	"holdfast/internal/nodestate"
 	"holdfast/internal/settings"
@@ -110,6 +111,8 @@ type Server struct {
 	Uptime      int64    `json:"uptime"`            // seconds
 	OptionFiles []string `json:"-"`                 // from which it has read a variable
 	LacksLogs   bool     `json:"-"`                 // it writes no binary logs
+
+	Pulse *equality.Pulse `json:"-"` // only from holdfast-cluster.service; a report has it beside the server
 }
 
 // IsSynced reports whether the server is an ordinary member of the primary component.

@@ -8,6 +8,7 @@ import (
 
 	"holdfast/cib"
 	"holdfast/internal/cluster/state"
+	"holdfast/internal/equality"
 	"holdfast/internal/nodestate"
 	"holdfast/internal/pacemaker"
 	"holdfast/internal/verdict"
@@ -76,6 +77,9 @@ func (r Reading) addFacts(f *verdict.Facts) {
 	}
 }
 
+// Holder returns the node on which Pacemaker has started the floating IP for writing, or "".
+func (r Reading) Holder() string { return r.Cluster.Holder(r.floatingIPForWriting()) }
+
 // floatingIPForWriting returns its ID, or "". In a cluster that was set up by hand, it has any name.
 func (r Reading) floatingIPForWriting() string {
 	for _, resource := range append([]cib.Resource{r.Cluster.Resource(state.VIP)}, r.Cluster.FloatingIPs()...) {
@@ -120,6 +124,8 @@ func (r Reading) node(name, writer string) verdict.NodeFacts {
 		Exhausted: slices.DeleteFunc([]string{state.Galera, writer}, func(id string) bool { return !c.IsExhausted(id, name) }),
 	}
 	n.Fitness, n.Reason = c.Fitness(name)
+	n.Difference = equality.ParseRecord(c.Attribute(name, nodestate.Differs))
+	n.Outvoted = equality.ReadNotice(c.Attribute(name, nodestate.Outvoted), r.Now, equality.NoticeTime)
 	report, hasReported := r.Reports[name]
 	if !hasReported {
 		return n

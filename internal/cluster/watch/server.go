@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"time"
 
+	"holdfast/internal/cluster/equal"
 	"holdfast/internal/cluster/state"
 	"holdfast/internal/mariadb"
 )
@@ -16,8 +17,8 @@ const (
 	// refusalPause keeps a refused login from filling the log of the server.
 	refusalPause = 10 * time.Second
 
-	statusQuery = `SHOW GLOBAL STATUS WHERE Variable_name IN ('wsrep_cluster_status', 'wsrep_local_state_comment', 'wsrep_ready',
- 'wsrep_last_committed', 'wsrep_local_recv_queue', 'Threads_connected')`
+	statusQuery = `SHOW GLOBAL STATUS WHERE Variable_name IN ('wsrep_ready', 'wsrep_last_committed', 'wsrep_local_recv_queue',
+ 'Threads_connected') OR ` + equal.PulseStatus
 	// SHOW VARIABLES would format all of them. In newer servers, read_only is no number.
 	variableQuery = `SELECT 'port', @@GLOBAL.port UNION ALL SELECT 'max_connections', @@GLOBAL.max_connections
  UNION ALL SELECT 'read_only', IF(CONCAT(@@GLOBAL.read_only) IN ('0', 'OFF'), 'OFF', 'ON')`
@@ -87,7 +88,7 @@ func (s *serverSource) connectAndQuery(ctx context.Context, socket string) (a se
 // query ends the session after an error, or if it would take the last connection from a client or an administrator.
 func (s *serverSource) query(ctx context.Context) (state.Server, error) {
 	hadMark := mariadb.HasReadOnlyMark()
-	values, err := s.conn.Values(ctx, sessionSettings, statusQuery, variableQuery)
+	values, err := s.conn.Values(ctx, sessionSettings, statusQuery, variableQuery, equal.PulseVariables)
 	if err == nil && (hadMark || mariadb.HasReadOnlyMark()) {
 		values["read_only"] = "OFF"
 	}
@@ -103,5 +104,7 @@ func (s *serverSource) query(ctx context.Context) (state.Server, error) {
 		s.conn.Close()
 		s.conn = nil
 	}
-	return state.NewServer(values, members), err
+	server := state.NewServer(values, members)
+	server.Pulse = equal.NewPulse(values)
+	return server, err
 }

@@ -19,6 +19,7 @@ import (
 
 	"holdfast/internal/atomicfile"
 	"holdfast/internal/cluster/config"
+	"holdfast/internal/cluster/equal"
 	"holdfast/internal/cluster/host"
 	"holdfast/internal/cluster/peers"
 	"holdfast/internal/cluster/state"
@@ -41,6 +42,7 @@ type watcher struct {
 	server    serverSource
 	knocker   knocker
 	alerter   *alerter
+	equal     *equal.Service
 	echoed    time.Time // when Corosync last delivered a pulse
 	summary   string    // the last one in the log
 
@@ -54,6 +56,7 @@ func Run(ctx context.Context, m host.Machine, log io.Writer) {
 		Machine: m, log: log, echoed: time.Now(), pulses: peers.NewPulses(), pacemaker: newPacemakerSource(m),
 		alerter: newAlerter(m, filepath.Join(filepath.Dir(verdict.File), "alerted.json"), log),
 	}
+	w.startEqual(ctx)
 	// A query that hangs must not delay the end of the service.
 	go w.pacemaker.run(ctx)
 	go w.alerter.run(ctx)
@@ -122,6 +125,7 @@ func (w *watcher) observe(ctx context.Context) status.Published {
 		return state.Greeting{}, nil
 	}
 	s := r.Status()
+	w.equal.Offer(newRound(r))
 	for i := range s.Nodes {
 		s.Nodes[i].Server = nil // a pulse has only some of its fields
 	}

@@ -209,9 +209,13 @@ func preferredDonors(ctx context.Context, n *local.Node, records resource.Record
 		n.Log.Warn("could not read the state of the other nodes from Pacemaker; the donor may be the node with the floating IP", "error", err)
 		return nil
 	}
+	// An SST copies the differences of its donor.
+	equal := slices.DeleteFunc(s.FitPeers(), func(node string) bool { return s.Attribute(node, nodestate.Differs) != "" })
 	switch {
 	case s.HasStuckPeer() || system.Elapsed(n.Clock, n.Saved.SawStuckNode) < time.Minute:
 		return s.PeersAhead()
+	case len(equal) < len(s.FitPeers()):
+		return equal
 	case records.History(n.Name).Joining:
 		return nil
 	}

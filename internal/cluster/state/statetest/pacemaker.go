@@ -151,5 +151,5 @@ func (m *Machine) configure() {
 	m.AddFenceDevice("db1", "db2")
 	m.AddFenceDevice("db2", "db1")
 	m.AddFenceDevice("db3", "db1")
-	m.addFloatingIP("vip", "192.168.205.70", "db2", "failure-timeout=60s", `<rsc_location id="vip-on-good"/>`)
+	m.addFloatingIP("vip", "192.168.205.70", "db2", "failure-timeout=60s", `<rsc_location id="vip-on-good"/><rsc_location id="vip-on-equal"/>`)
 }

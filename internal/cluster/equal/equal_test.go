@@ -1,0 +1,176 @@
+package equal
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+
+	"holdfast/internal/equality"
+	"holdfast/internal/mariadb"
+	"holdfast/internal/nodestate"
+)
+
+const (
+	local   = "SET wsrep_on = 0, sql_log_bin = 0"
+	ignores = "SELECT @@wsrep_ignore_apply_errors"
+)
+
+// TestCluster has one cluster for all steps, because it takes ten seconds to start.
+func TestCluster(t *testing.T) {
+	s := startServers(t)
+	for _, step := range []struct {
+		name string
+		run  func(*servers)
+	}{
+		{"correct nodes are equal", testNoFalseAlarm},
+		{"compare and repair", testCompareAndRepair},
+		{"service", testService},
+	} {
+		if !t.Run(step.name, func(t *testing.T) { s.T = t; s.Say = func(m string) { t.Log(m) }; step.run(s) }) {
+			return
+		}
+	}
+}
+
+func (s *servers) checkDifferences(reference string, want ...string) Result {
+	s.Helper()
+	r, err := Comparison{s.Cluster, s.names, reference}.All(s.Context(), nil)
+	if err != nil || !slices.Equal(r.Lines(), want) || r.NotCompared != nil {
+		s.Fatalf("found %q, not compared %v, %v; want %q", r.Lines(), r.NotCompared, err, want)
+	}
+	return r
+}
+
+// write changes rows on a node until the result is called.
+func (s *servers) write(node string, statement func(*rand.Rand) string) (stop func()) {
+	ctx, cancel := context.WithCancel(s.Context())
+	var writing sync.WaitGroup
+	writing.Go(func() {
+		random := rand.New(rand.NewPCG(1, 2))
+		for ctx.Err() == nil {
+			if _, err := s.try(node, "app", statement(random)); err != nil && mariadb.Number(err) != mariadb.Deadlock {
+				s.Error(err)
+				return
+			}
+		}
+	})
+	return func() { cancel(); writing.Wait() }
+}
+
+func testNoFalseAlarm(s *servers) {
+	s.sql("db1", "CREATE ROLE clerk", "GRANT clerk TO app", "CREATE USER 'o''neil' IDENTIFIED BY 'x'", "CREATE DATABASE `ä-b`",
+		"CREATE TABLE `ä-b`.`con` (id SERIAL)", "CREATE SEQUENCE q NOCACHE", "SELECT NEXTVAL(q)",
+		"CREATE TABLE parent (id INT AUTO_INCREMENT PRIMARY KEY, n INT NOT NULL, changed TIMESTAMP(6) DEFAULT NOW(6) ON UPDATE NOW(6))",
+		"INSERT INTO parent (id, n) SELECT seq, 0 FROM seq_1_to_21000", "BEGIN", "INSERT INTO parent (n) VALUES (1)", "ROLLBACK",
+		"CREATE TABLE child (id INT PRIMARY KEY, FOREIGN KEY (id) REFERENCES parent (id) ON DELETE CASCADE)", "INSERT INTO child VALUES (1), (20500)",
+		"CREATE TABLE versions (id INT PRIMARY KEY, v INT) WITH SYSTEM VERSIONING", "INSERT INTO versions VALUES (1, 1)", "UPDATE versions SET v = 2",
+		"CREATE TABLE keyless (v INT)", "INSERT INTO keyless VALUES (1), (1)",
+		"CREATE TABLE odd (e ENUM('z', 'a'), s VARCHAR(9) CHARSET latin1, b VARBINARY(9), d DATETIME, u UUID, f FLOAT, v INT, PRIMARY KEY (e, s, b, d, u, f))",
+		"INSERT INTO odd SELECT 1 + seq % 2, CONCAT('ü''', seq % 3), UNHEX(HEX(200 + seq % 5)), '2020-01-01' + INTERVAL seq % 7 DAY, CONCAT('123e4567-e89b-12d3-a456-4266554400', 10 + seq % 11), seq / 7, 0"+
+			" FROM seq_1_to_2500")
+	if _, err := s.try("db2", "app", "CREATE PROCEDURE p() SELECT 1", "ALTER PROCEDURE p COMMENT 'local'",
+		"CREATE EVENT e ON SCHEDULE EVERY 1 DAY DO DO 1", "CREATE VIEW v AS SELECT id FROM child",
+		"/*!50003 CREATE*/ /*!50003 TRIGGER dumped BEFORE INSERT ON child FOR EACH ROW SET @a = 'ü' */",
+		"/*!50003 CREATE*/ /*!50003 FUNCTION f() RETURNS INT RETURN 1 */"); err != nil {
+		s.Fatal(err)
+	}
+	s.sql("db3", "SET wsrep_on = 0", "CREATE TABLE here (v INT) ENGINE=MyISAM")
+	s.checkDifferences("db1")
+
+	// The files of the child stay as they are, and only db3 reads them anew.
+	s.sql("db1", "RENAME TABLE parent TO t")
+	s.nodes["db3"].catalog = catalog{}
+	defer s.write("db1", func(r *rand.Rand) string { return fmt.Sprint("UPDATE t SET n = 1 - n WHERE id = ", 1+r.IntN(3)) })()
+	if r := s.checkDifferences("db1"); r.Tables != 6 {
+		s.Errorf("the rows of %d tables were compared, want 6", r.Tables)
+	}
+}
+
+func testCompareAndRepair(s *servers) {
+	s.sql("db2", local, "UPDATE t SET n = 7 WHERE id = 20500", "UPDATE odd SET v = 1 ORDER BY e DESC, s DESC LIMIT 1", "DROP TRIGGER dumped")
+	s.sql("db3", local, "CREATE VIEW extra AS SELECT 1", "ALTER TABLE versions ALTER v SET DEFAULT 3")
+	defer s.write("db1", func(r *rand.Rand) string { return fmt.Sprint("UPDATE t SET n = n + 1 WHERE id = ", 20001+r.IntN(400)) })()
+	r := s.checkDifferences("db1",
+		"db2 differs from db1 in the trigger app.dumped", "db2 differs from db1 in the rows of app.odd", "db2 differs from db1 in the rows of app.t",
+		"db3 differs from db1 in the view app.extra", "db3 differs from db1 in the table app.versions")
+	const state = "SELECT n, changed, (SELECT COUNT(*) FROM child), (SELECT SUM(v) FROM odd) FROM t WHERE id = 20500"
+	want := s.sql("db1", state)
+	if err := (Comparison{s.Cluster, s.names, "db1"}).Repair(s.Context(), &r); err != nil || len(r.Differences) > 0 {
+		s.Fatalf("after the repair: %q, %v", r.Lines(), err)
+	}
+	s.awaitOn(state, want)
+	s.checkDifferences("db3")
+
+	// A replicated statement could fail on db3, so these need a state transfer.
+	s.sql("db3", local, "DELETE FROM odd LIMIT 1", "DELETE FROM keyless LIMIT 1", "GRANT SELECT ON mysql.db TO app")
+	lines := []string{
+		"db3 differs from db1 in the account 'app'@'%'", "db3 differs from db1 in the rows of app.keyless", "db3 differs from db1 in the rows of app.odd",
+	}
+	r = s.checkDifferences("db1", lines...)
+	if err := (Comparison{s.Cluster, s.names, "db1"}).Repair(s.Context(), &r); err == nil || s.attribute("db3", "galera-inconsistent") == "" {
+		s.Fatalf("no state transfer has begun: %v", err)
+	}
+	if got := equality.ParseRecord(s.attribute("db3", nodestate.Differs)); got.Count != 3 || s.attribute("db2", nodestate.Differs) != "" {
+		s.Errorf("db3 has the record %+v, and db2 %q", got, s.attribute("db2", nodestate.Differs))
+	}
+	s.sql("db3", local, "REVOKE SELECT ON mysql.db FROM app")
+	s.sql("db1", "DROP TABLE odd, keyless")
+}
+
+func testService(s *servers) {
+	const triggers = "SELECT TRIGGER_NAME, DEFINER FROM information_schema.TRIGGERS WHERE TRIGGER_SCHEMA = 'app'"
+	s.serve()
+	s.awaitOn(ignores, "3")
+	s.settle("db1")
+	if _, err := s.try("db2", "app", "CREATE TABLE t (id INT)"); mariadb.Number(err) != 1050 || s.attribute("db3", nodestate.Differs) != "" {
+		s.Fatalf("%v; db3 has the record %q", err, s.attribute("db3", nodestate.Differs))
+	}
+	s.sql("db1", "DELETE FROM t WHERE id > 1500")
+	s.settle("db1")
+
+	// The node that has answered is right, also if it is not the holder.
+	const values = "SELECT SUM(CRC32(CONCAT(id, token, UNIX_TIMESTAMP(due), changed))) FROM t"
+	s.awaitOn(values, s.sql("db2", "SET time_zone = '+05:00'", "ALTER TABLE t ADD token UUID DEFAULT UUID(), ADD due TIMESTAMP DEFAULT '2030-01-01'",
+		"SET time_zone = DEFAULT", values))
+	s.await("the records are gone", func() bool { return s.attribute("db1", nodestate.Differs)+s.attribute("db3", nodestate.Differs) == "" })
+	s.checkDifferences("db1")
+	s.settle("db1")
+
+	// A change on one node has no origin, and stays.
+	s.sql("db1", local, "CREATE VIEW mine AS SELECT 1")
+	s.await("the difference is recorded", func() bool { return strings.Contains(s.attribute("db3", nodestate.Differs), `"mine"`) })
+	s.settle("db1")
+	s.awaitOn("SHOW TABLES LIKE 'mine'", "", "db2", "db3")
+	s.sql("db1", local, "DROP VIEW mine")
+	s.await("the record is gone", func() bool { return s.attribute("db3", nodestate.Differs) == "" })
+
+	// A setting that differs would expel a node for any failing statement.
+	s.sql("db3", "SET GLOBAL wsrep_ignore_apply_errors = 7")
+	s.awaitOn(ignores, "3")
+	s.settle("db1")
+
+	// db1 refuses the trigger, and is outvoted. The second attempt follows at once, and costs no node.
+	const denied = "CREATE OR REPLACE DEFINER=root@localhost TRIGGER %s BEFORE INSERT ON child FOR EACH ROW SET @a = 1"
+	before := s.sql("db2", triggers)
+	if _, err := s.try("db1", "app", fmt.Sprintf(denied, "dumped")); err == nil {
+		s.Fatal("db1 has accepted the trigger")
+	}
+	s.awaitOn("SHOW STATUS LIKE 'wsrep_cluster_size'", "wsrep_cluster_size 2", "db2")
+	if got := s.sql("db2", ignores) + s.sql("db3", ignores); got != "77" {
+		s.Errorf("right after the view, the settings are %s", got)
+	}
+	s.awaitOn(triggers, before, "db2", "db3")
+	s.await("the notice is there", func() bool { return s.attribute("db1", nodestate.Outvoted) != "" })
+	if notice := s.attribute("db1", nodestate.Outvoted); !strings.Contains(notice, "TRIGGER dumped") || !strings.Contains(notice, "error 1227") {
+		s.Errorf("the notice is %q", notice)
+	}
+	s.sql("db2", "DELETE FROM child") // with two writers, the counters do not show who has answered
+	if _, err := s.try("db3", "app", fmt.Sprintf(denied, "second")); mariadb.Number(err) != mariadb.PrivilegeMissing {
+		s.Fatal(err)
+	}
+	s.awaitOn(triggers, before, "db2", "db3")
+}

@@ -1,0 +1,173 @@
+package equality
+
+import (
+	"fmt"
+	"maps"
+	"reflect"
+	"strings"
+	"testing"
+	"time"
+)
+
+// timeline gives a history a round each second.
+type timeline struct {
+	History
+	round Round
+}
+
+func newTimeline() *timeline {
+	p := Pulse{Version: "10.11", IsSynced: true, View: 3, Ignores: VoteOff}
+	l := &timeline{round: Round{Time: time.Unix(1e9, 0), Nodes: []string{"a", "b", "c"}, Pulses: map[string]Pulse{"a": p, "b": p, "c": p}}}
+	l.pass(5)
+	l.Compared(l.round.Time)
+	return l
+}
+
+func (l *timeline) pass(seconds int) {
+	for range seconds {
+		l.round.Time, l.round.Pulses = l.round.Time.Add(time.Second), maps.Clone(l.round.Pulses)
+		l.Add(l.round)
+	}
+	l.round.Pulses = maps.Clone(l.round.Pulses)
+}
+
+func (l *timeline) change(nodes string, do func(*Pulse)) {
+	for node := range strings.SplitSeq(nodes, "") {
+		p := l.round.Pulses[node]
+		do(&p)
+		l.round.Pulses[node] = p
+	}
+}
+
+func begin(p *Pulse)     { p.Statements++ }
+func replicate(p *Pulse) { p.Replicated++ }
+
+func TestVoteBeginsOnlyInAQuietAndCompleteCluster(t *testing.T) {
+	for name, c := range map[string]struct {
+		change func(*timeline)
+		want   bool
+	}{
+		"idle":             {func(*timeline) {}, true},
+		"temporary tables": {func(l *timeline) { l.change("a", begin) }, true},
+		"DDL":              {func(l *timeline) { l.change("abc", begin) }, false},
+		"older release":    {func(l *timeline) { delete(l.round.Pulses, "c") }, false},
+		"other MariaDB":    {func(l *timeline) { l.change("c", func(p *Pulse) { p.Version = "11.8" }) }, false},
+		"donor":            {func(l *timeline) { l.change("c", func(p *Pulse) { p.IsSynced = false }) }, false},
+		"own setting":      {func(l *timeline) { l.change("c", func(p *Pulse) { p.Ignores = 0 }) }, false},
+		"change":           {func(l *timeline) { l.round.IsChanging = true }, false},
+		"two nodes":        {func(l *timeline) { delete(l.round.Pulses, "c"); l.round.Nodes = l.round.Nodes[:2] }, false},
+	} {
+		l := newTimeline()
+		for range 12 {
+			c.change(l)
+			l.pass(1)
+		}
+		if got := l.CanBeginVote("a"); got != c.want {
+			t.Errorf("%s: %v, want %v", name, got, c.want)
+		}
+	}
+}
+
+func TestComparisonFollowsASeriesOfStatements(t *testing.T) {
+	l := newTimeline()
+	var due []int
+	for second := range 4000 {
+		if second < 15 {
+			l.change("abc", begin)
+		}
+		if l.pass(1); l.IsComparisonDue() {
+			due = append(due, second)
+			l.Compared(l.round.Time)
+		}
+	}
+	if want := []int{10, 15, 3615}; !reflect.DeepEqual(due, want) {
+		t.Errorf("compared in the seconds %v, want %v", due, want)
+	}
+}
+
+func TestOrigin(t *testing.T) {
+	for name, c := range map[string]struct{ began, again, wrote, want string }{
+		"the holder":            {"abc", "", "a", "a"},
+		"another node":          {"abc", "", "b", "b"},
+		"two writers":           {"abc", "", "ab", ""},
+		"a local statement":     {"c", "", "a", ""},
+		"also a local one":      {"abc", "a", "a", ""},
+		"local on all the same": {"abc", "", "", ""},
+	} {
+		l := newTimeline()
+		l.change(c.began+c.again, begin)
+		l.change(c.wrote, replicate)
+		if l.pass(2); l.Origin(l.round.Pulses) != c.want {
+			t.Errorf("%s: %q, want %q", name, l.Origin(l.round.Pulses), c.want)
+		}
+		if delete(l.round.Pulses, "c"); l.Origin(l.round.Pulses) != "" {
+			t.Errorf("%s has an origin, although a node is lost", name)
+		}
+	}
+}
+
+func TestRecord(t *testing.T) {
+	var objects []Object
+	for i := range 30 {
+		objects = append(objects, Object{Table, "shop", fmt.Sprint("t", i)})
+	}
+	r := ParseRecord(NewRecord("a", append(objects, Object{Rows, "shop", "z\n"})).Format())
+	if got, want := r.Describe("b"), `b differs from a in the rows of shop."z\n", the table shop.t0, the table shop.t1 and 28 more`; got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+	records := map[string]Record{"a": ParseRecord("by hand")}
+	if got := Reference("a", []string{"a", "b"}, records) + Reference("a", []string{"a"}, records); got != "ba" {
+		t.Errorf("the references are %s, want b and a", got)
+	}
+}
+
+func TestFindBallot(t *testing.T) {
+	line := func(node, result string) string {
+		return "2027-01-09 10:23:11 0 [Note] WSREP: Member 1(" + node + ") initiates vote on 50bc7206-0c16:14,81fd5165:  " + result + "\n"
+	}
+	const failure = "2027-01-09 10:23:35 8 [ERROR] Slave SQL: Error 'No' on query. Default database: 'app'. Query: 'ALTER TABLE v ADD x INT'," +
+		" Internal MariaDB error code: 4119\n"
+	for log, want := range map[string]Ballot{
+		line("a", "Error_code: 1227;") + line("b", "Success"):                     {14, "a", []int{1227}, ""},
+		failure + line("b", "Error_code: 4119;") + line("c", "Error_code: 4119;"): {14, "", nil, "ALTER TABLE v ADD x INT"},
+		failure + line("a", "Error_code: 1050;") + line("b", "Error_code: 1050;"): {},
+		line("b", "Error_code: 1062;") + line("a", "Success"):                     {}, // rows
+		"": {},
+	} {
+		if got, found := FindBallot(log, []string{"b", "c"}); found != (want.Seqno != 0) || found && !reflect.DeepEqual(got, want) {
+			t.Errorf("%s: %+v, %v; want %+v", log, got, found, want)
+		}
+	}
+}
+
+func TestDefinedObject(t *testing.T) {
+	for statement, want := range map[string]string{
+		"CREATE DEFINER=`root`@`view` TRIGGER x BEFORE INSERT ON t FOR EACH ROW DO 1": "the trigger app.x false",
+		"ALTER ALGORITHM=UNDEFINED DEFINER=`a`@`%` SQL SECURITY DEFINER VIEW `o`.`v`": "the view o.v true",
+		"CREATE DEFINER=`a`@`%` PROCEDURE p() CREATE VIEW v AS SELECT 1":              "",
+		"DROP VIEW v": "",
+	} {
+		if o, canReplace, found := DefinedObject(statement, "app"); found != (want != "") || found && fmt.Sprint(o, canReplace) != want {
+			t.Errorf("%s: %v %v %v, want %s", statement, o, canReplace, found, want)
+		}
+	}
+}
+
+func TestLatePulsesKeepTheOrigin(t *testing.T) {
+	l := newTimeline()
+	l.Add(Round{Time: l.round.Time, Pulses: map[string]Pulse{"a": l.round.Pulses["a"]}})
+	l.change("abc", begin)
+	l.change("a", replicate)
+	if l.pass(1); l.Origin(l.round.Pulses) != "a" {
+		t.Errorf("the origin is %q, want a", l.Origin(l.round.Pulses))
+	}
+}
+
+func TestHasRefused(t *testing.T) {
+	const log = "15 [Warning] WSREP: Ignoring error 'Access denied' on query. Default database: 'app'. Query: 'create definer=root@localhost\n" +
+		"trigger tr before insert on t for each row set @a=1', Error_code: 1227\n" +
+		"15 [Warning] WSREP: Ignoring error 'Disk full' on query. Default database: 'app'. Query: 'create view v as select 1', Error_code: 1021\n"
+	if !HasRefused(log, Object{Trigger, "app", "tr"}) || HasRefused(log, Object{View, "app", "v"}) || HasRefused(log, Object{Trigger, "o", "tr"}) {
+		t.Error("only the trigger app.tr was refused")
+	}
+}
