@@ -9,7 +9,8 @@ SHELL       := /bin/bash
 export CGO_ENABLED ?= 0
 export GOTOOLCHAIN := local
 # Go's version stamp fails if another user owns the checkout.
-export GOFLAGS := $(GOFLAGS) -buildvcs=false
+# With -trimpath, the tests, the packages and other checkouts share what Go has compiled.
+export GOFLAGS := $(GOFLAGS) -buildvcs=false -trimpath
 
 # The Debian suite of the nodes: bookworm or trixie. The test other-release of make test uses the other one.
 SUITE ?= bookworm

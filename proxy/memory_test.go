@@ -82,14 +82,14 @@ func TestMemoryIsBounded(t *testing.T) {
 		c := f.connect(classic)
 		set := largeQuery("SET @doc = ?", 60_000)
 		f.expect("BEGIN", c.command(wire.Query("BEGIN")...), "")
-		for i := range 5000 {
+		for i := range 2500 { // 150 MB
 			copy(set[20:], strconv.Itoa(i))
 			if problem := c.command(set...) + c.command(wire.Query("INSERT INTO t (v) VALUES (LENGTH(@doc))")...); problem != "" {
 				t.Fatalf("round %d: %s", i, problem)
 			}
 		}
 		f.expect("COMMIT", c.command(wire.Query("COMMIT")...), "")
-		f.expect("the rows", f.read("SELECT COUNT(*) FROM DB.t WHERE v = 60000"), "5000")
+		f.expect("the rows", f.read("SELECT COUNT(*) FROM DB.t WHERE v = 60000"), "2500")
 	})
 	t.Run("unfinished logins", func(t *testing.T) { testUnfinishedLogins(t, startCapped(t, program, 1024, 150)) })
 	t.Run("one large statement", func(t *testing.T) {

@@ -140,7 +140,8 @@ func (r *relay) serve(socket net.Conn) {
 	}
 	r.logins.Add(1)
 	l.proxy = wire.NewConn(tls.Server(l.proxy, &tls.Config{Certificates: []tls.Certificate{*r.certificate.Load()}}))
-	l.server = wire.NewConn(tls.Client(onward, &tls.Config{InsecureSkipVerify: true}))
+	// The tests log in thousands of times, and Go's default curve costs the server several times as much.
+	l.server = wire.NewConn(tls.Client(onward, &tls.Config{InsecureSkipVerify: true, CurvePreferences: []tls.CurveID{tls.X25519}}))
 	r.mu.Lock()
 	r.links[l] = true
 	r.mu.Unlock()

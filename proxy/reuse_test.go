@@ -10,6 +10,7 @@ import (
 
 // leave ends a client, and waits until its connection is free.
 func (f *fixture) leave(c *client) {
+	c.do("ping: ") // a session is counted only after its login is answered
 	before := f.metric("sessions")
 	c.quit()
 	await(f.t, "the session ends", func() bool { return f.metric("sessions") != before })
