@@ -105,7 +105,7 @@ func TestErrorsOfAMoveAreHidden(t *testing.T) {
 }
 
 func TestARealDeadlockReachesItsClient(t *testing.T) {
-	f := startProxy(t)
+	f := newFixture(t).start() // not parallel: the DDL of other tests could be taken for its cause
 	a, b := f.connect(classic), f.connect(classic)
 	f.doAll(a, "BEGIN", increase)
 	f.doAll(b, "BEGIN", "UPDATE counter SET n = n + 1 WHERE id = 2")

@@ -76,10 +76,6 @@ func TestAWriteWithAutocommitThatDDLAbortsRunsAgain(t *testing.T) {
 	f.awaitQuery("SLEEP", true)
 	alter(nil, nil)
 	f.expect("while it runs", c.readAnswer(mysql.COM_QUERY)+f.data(), "3,0")
-
-	f.doAll(c, "BEGIN", "SELECT * FROM counter")
-	alter(nil, nil)
-	f.expect("in a transaction", c.do(increase)+" "+f.data(), "1213 3,0")
 }
 
 func TestASessionThatOnlyReadsWritesNothing(t *testing.T) {

@@ -36,6 +36,7 @@ type Cluster struct {
 	HasLongCommand atomic.Bool
 
 	membership atomic.Pointer[string]
+	conflicts  atomic.Pointer[Conflicts]
 	lastKey    atomic.Int32
 	catalog    catalog
 	hangups    hangups
@@ -66,6 +67,7 @@ func New(config Config) (*Cluster, error) {
 	}
 	c.tenure, c.endTenure = context.WithCancel(context.Background())
 	c.membership.Store(new(string))
+	c.conflicts.Store(new(Conflicts))
 	c.catalog.routines.Store(&commitmark.Routines{})
 	go hangups.follow(c.noticeHangup)
 	return c, nil

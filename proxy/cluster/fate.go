@@ -81,6 +81,7 @@ type observation struct {
 	membership  string
 	isOutside   bool // of the primary component
 	connections int
+	conflicts   Conflicts
 }
 
 // note records an observation of the node that has the floating IP. last is the one before it on that node, or zero.

@@ -10,7 +10,25 @@ import (
 
 const statusQuery = "SET STATEMENT wsrep_sync_wait=0 FOR SELECT LOWER(variable_name), variable_value, UNIX_TIMESTAMP(), @@wsrep_on " +
 	"FROM information_schema.global_status " +
-	"WHERE variable_name IN ('uptime','threads_connected','wsrep_ready','wsrep_cluster_conf_id') LIMIT 4"
+	"WHERE variable_name IN ('uptime','threads_connected','wsrep_ready','wsrep_cluster_conf_id','innodb_deadlocks'," +
+	"'wsrep_local_bf_aborts','wsrep_local_cert_failures') OR variable_name NOT LIKE '%temporary%' AND " +
+	"LEFT(variable_name, 8) IN ('com_alte','com_anal','com_crea','com_drop','com_opti','com_rena','com_repa','com_trun') LIMIT 200"
+
+// Conflicts are the counters of a server that show why it has rolled a transaction back.
+type Conflicts struct {
+	Definitions  int64 // DDL that has begun
+	Aborts       int64 // by Galera
+	RowDeadlocks int64
+}
+
+// ReadConflicts reads the counters.
+func (s *Server) ReadConflicts() (Conflicts, error) {
+	result, err := s.Exec(statusQuery)
+	return parseStatus(result.Rows).conflicts, err
+}
+
+// Conflicts returns a recent result of [Server.ReadConflicts]. The watcher renews it every second.
+func (c *Cluster) Conflicts() Conflicts { return *c.conflicts.Load() }
 
 // observeSignal reads the signal of a server. Only the loss of the connection is an error.
 func (w *watcher) observeSignal(s *Server) error {
@@ -57,6 +75,7 @@ func (w *watcher) observe(s *Server) error {
 		if e.note(w.observed, o, time.Now()); err == nil {
 			w.observed, w.observedNode, w.observedAt = o, s.Node, began
 			w.membership.Store(&o.membership)
+			w.conflicts.Store(&o.conflicts)
 		}
 	})
 	return nil
@@ -79,6 +98,12 @@ func parseStatus(rows [][]string) observation {
 			o.isOutside = row[3] == "1" && !strings.EqualFold(row[1], "ON")
 		case "wsrep_cluster_conf_id":
 			o.membership = row[1]
+		case "innodb_deadlocks":
+			o.conflicts.RowDeadlocks = number
+		case "wsrep_local_bf_aborts", "wsrep_local_cert_failures":
+			o.conflicts.Aborts += number
+		default:
+			o.conflicts.Definitions += number
 		}
 	}
 	return o

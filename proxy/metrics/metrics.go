@@ -71,7 +71,8 @@ func (m *Metrics) ServeHTTP(w http.ResponseWriter, _ *http.Request) {
 	counter("reconnects_total", "Sessions that went on with a new connection.", m.Reconnects.Load())
 	counter("reconnect_seconds_total", "Time that clients waited for these connections.", time.Duration(m.ReconnectTime.Load()).Seconds())
 	m.Commits.print(w, "commits_in_doubt_total", "outcome", "Commits that lost their answer, and were resolved.")
-	m.Replays.print(w, "replays_total", "outcome", "Open transactions that lost their node. Each outcome but same gives the client error 1213.")
+	m.Replays.print(w, "replays_total", "outcome",
+		"Open transactions that lost their node, or that DDL aborted. Each outcome but same gives the client error 1213.")
 	m.Ended.print(w, "sessions_ended_total", "reason", "Sessions that the proxy ended, because it could not restore them.")
 }
 

@@ -75,14 +75,19 @@ func (o *output) addPart(p wire.Part) error {
 }
 
 // addDefinition leaves the collation of a text column out of the digest. It is that of character_set_results, of which the
-// server shows only the character set.
+// server shows only the character set. It also leaves out whether the column has an index, since a migration adds those.
 func (o *output) addDefinition(packet []byte) error {
-	const fromEnd, binaryCollation = 12, 63
+	const fromEnd, flagsFromEnd, binaryCollation = 12, 5, 63
+	const uniqueKey, multipleKey, partOfKey = 1 << 2, 1 << 3, 1 << 14
+	const indexFlags = uniqueKey | multipleKey | partOfKey
 	if o.isLive() {
 		o.client.AddChunk(packet)
 	}
 	if at := len(packet) - fromEnd; at > 0 && packet[at] != binaryCollation {
 		packet[at], packet[at+1] = 0, 0
+	}
+	if flags := packet[max(0, len(packet)-flagsFromEnd):]; len(flags) == flagsFromEnd {
+		binary.LittleEndian.PutUint16(flags, binary.LittleEndian.Uint16(flags)&^indexFlags)
 	}
 	return o.count(wire.Whole(packet))
 }

@@ -49,6 +49,9 @@ func (s *Session) attempt(r *request) error {
 	}
 	r.isRunning, r.refusal = r.wrapping != unwrapped && a.err == nil, a.err // its commit can crash a server too
 	s.isRowCountStale = s.isRowCountStale && a.isEnded
+	if r.prepared != nil && a.err == nil {
+		r.prepared.mayHaveData = false
+	}
 	if a.results == 0 && r.First != nil { // no other statement has run, or the semicolons were in the body of this one
 		first := *r.First
 		first.Kind = r.Kind
@@ -229,8 +232,10 @@ func (s *Session) examineError(r *request, a *answer, next *state) error {
 		status &^= transactionFlags
 		_, err = s.execOwn(rollback)
 	}
-	next.noteStatus(status)
-	return err
+	if next.noteStatus(status); err != nil {
+		return err
+	}
+	return s.runAgainAfterDDL(r, code, status)
 }
 
 // readStatus returns the status of the session after an error, which has none. It fails if the session is killed, or if
@@ -241,8 +246,14 @@ func (s *Session) readStatus(code uint16) (uint16, error) {
 		commands = slices.Insert(commands, 0, wire.Query("SET STATEMENT wsrep_sync_wait=1 FOR SELECT 1 LIMIT 0"))
 		commands = append(commands, wire.Query(collectReports))
 	}
-	result, err := s.runOwn(commands...)
-	return result.Status, err
+	for {
+		began := time.Now()
+		result, err := s.runOwn(commands...)
+		// The causal read waits for the DDL that has caused the conflict, and the server limits that wait.
+		if cluster.Code(err) != mysql.ER_LOCK_WAIT_TIMEOUT || !cluster.IsConflict(code) || time.Since(began) < time.Second {
+			return result.Status, err
+		}
+	}
 }
 
 // noteRefusal prepares the session for an error that a statement of the proxy has received in the client's place.
@@ -259,7 +270,8 @@ func (s *Session) noteRefusal(r *request, e *mysql.MyError) error {
 			return err
 		}
 	}
-	if _, err := s.readStatus(e.Code); err != nil {
+	status, err := s.readStatus(e.Code)
+	if err != nil {
 		return errors.New(err.Error()) // a loss, whatever its type
 	}
 	if _, err := s.server.Exec(rollback); err != nil {
@@ -269,6 +281,9 @@ func (s *Session) noteRefusal(r *request, e *mysql.MyError) error {
 		if err := s.confirmRollback(); err != nil {
 			return err
 		}
+	}
+	if err := s.runAgainAfterDDL(r, e.Code, status); err != nil {
+		return err
 	}
 	wasOpen := s.state.inTransaction()
 	r.isCommitting = false

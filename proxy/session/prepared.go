@@ -20,15 +20,16 @@ const afterID = 5
 // prepared is a statement that the client has prepared. Its ID for the client stays, and that on the server changes.
 type prepared struct {
 	statement.Statement
-	packet     []byte // COM_STMT_PREPARE
-	settings   *settings
-	id         uint32
-	parameters int
-	types      []byte   // of the last execution; a client sends them only when they change
-	longData   [][]byte // COM_STMT_SEND_LONG_DATA for the next execution
-	lacksData  bool     // some of it had no room
-	lacksTypes bool     // the execution that may have changed them had no room
-	isClosed   bool
+	packet      []byte // COM_STMT_PREPARE
+	settings    *settings
+	id          uint32
+	parameters  int
+	types       []byte   // of the last execution; a client sends them only when they change
+	longData    [][]byte // COM_STMT_SEND_LONG_DATA for the next execution
+	lacksData   bool     // some of it had no room
+	lacksTypes  bool     // the execution that may have changed them had no room
+	mayHaveData bool     // on the server
+	isClosed    bool
 
 	server   *cluster.Server // that has the statement
 	serverID uint32
@@ -234,6 +235,10 @@ func (s *Session) send(r *request) error {
 	if r.instead != nil {
 		packet = r.instead
 	} else if p := r.prepared; p != nil {
+		if err := s.dropLongData(p); err != nil {
+			return err
+		}
+		p.mayHaveData = len(r.longData) > 0
 		for _, data := range r.longData {
 			binary.LittleEndian.PutUint32(data[1:], p.serverID)
 			s.server.AddCommand(data)
@@ -242,6 +247,8 @@ func (s *Session) send(r *request) error {
 			packet = r.asSent
 		} else if r.asSent != nil {
 			p.typedOn = s.server
+		} else if r.command != mysql.COM_STMT_FETCH && r.command != mysql.COM_STMT_RESET { // a replay has its own types
+			p.typedOn = nil
 		}
 		binary.LittleEndian.PutUint32(packet[1:], p.serverID)
 	}

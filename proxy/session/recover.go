@@ -49,7 +49,7 @@ func (s *Session) recover(r *request, cause error) error {
 	if err != nil {
 		return err
 	}
-	s.isRestored, s.changedRows = false, 0
+	s.isRestored, s.serverSettings, s.changedRows = false, &settings{}, 0
 	for _, st := range []*state{&s.state, &r.next} {
 		if st.lost |= statement.ReadsFoundRows | statement.ReadsSequence; st.hasWarnings {
 			st.lost |= statement.ReadsWarnings
@@ -102,13 +102,8 @@ func (s *Session) takeOver(r *request, old *cluster.Server, f facts) error {
 	if r.isCommitting && r.wrapping == withMark { // it may not run again
 		calls, calledBy = r.next.calls, r.began
 	}
-	if len(calls) > 0 {
-		if err := s.server.ReadRoutines(calledBy); err != nil {
-			return err
-		}
-		if why, name := pinOfCalls(calls, s.proxy.Routines()); why != "" {
-			return &endError{reason: why, cause: fmt.Errorf("it has used %s", name)}
-		}
+	if err := s.checkCalls(calls, calledBy); err != nil {
+		return err
 	}
 	if old.Node == s.server.Node && (r.wasSent || s.state.inTransaction() || s.mark.isUsed) {
 		if err := s.killOld(old); err != nil {
@@ -127,6 +122,20 @@ func (s *Session) takeOver(r *request, old *cluster.Server, f facts) error {
 		}
 	}
 	s.facts = f
+	return nil
+}
+
+// checkCalls ends the session if the routines that it has called before a time may have left something in it.
+func (s *Session) checkCalls(calls []call, calledBy time.Time) error {
+	if len(calls) == 0 {
+		return nil
+	}
+	if err := s.server.ReadRoutines(calledBy); err != nil {
+		return err
+	}
+	if why, name := pinOfCalls(calls, s.proxy.Routines()); why != "" {
+		return &endError{reason: why, cause: fmt.Errorf("it has used %s", name)}
+	}
 	return nil
 }
 
@@ -189,6 +198,11 @@ func (s *Session) checkTables(r *request, old *cluster.Server) error {
 	case !wasRunning && !s.state.inTransaction():
 		return nil
 	}
+	return s.checkEngines()
+}
+
+// checkEngines ends the session if its account sees a table without transactions.
+func (s *Session) checkEngines() error {
 	result, err := s.server.Exec("SELECT CONCAT(table_schema,'.',table_name) FROM information_schema.tables WHERE engine<>'InnoDB' AND " +
 		"table_schema NOT IN ('information_schema','performance_schema') LIMIT 1")
 	if err == nil && len(result.Row()) > 0 {

@@ -1,6 +1,7 @@
 package session
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -24,9 +25,9 @@ func (st *state) characteristics() [][]byte {
 	return commands
 }
 
-// restore gives a new connection the open transaction and the state of the session.
+// restore gives the connection the open transaction and the state of the session.
 func (s *Session) restore(r *request) error {
-	present := &settings{}
+	present := s.serverSettings
 	var commands [][]byte
 	switch endsReads := (r.Kind == statement.Commit || r.Kind == statement.Begin) && !s.state.hasWritten; {
 	case !s.state.inTransaction():
@@ -36,7 +37,10 @@ func (s *Session) restore(r *request) error {
 		s.abortTransaction(s.transaction.obstacle)
 	default:
 		var err error
-		if present, err = s.replay(); errors.Is(err, errDiffers) {
+		for present, err = s.replay(present); errors.Is(err, errRunAgain) && r.aborts < maxAborts; r.aborts++ {
+			present, err = s.replay(present)
+		}
+		if errors.Is(err, errDiffers) || errors.Is(err, errRunAgain) {
 			s.abortTransaction(differs)
 			_, err = s.server.Exec(rollback) // alone, because SET autocommit would commit if it fails
 		}
@@ -59,9 +63,9 @@ func (s *Session) restore(r *request) error {
 }
 
 // replay runs the entries again, at the present time and without a mark. It returns the settings that the connection then has,
-// and errDiffers if the transaction must be rolled back.
-func (s *Session) replay() (*settings, error) {
-	present, entries := &settings{}, s.transaction.entries
+// errDiffers if the transaction must be rolled back, and errRunAgain if DDL has done that.
+func (s *Session) replay(present *settings) (*settings, error) {
+	entries := s.transaction.entries
 	if len(entries) == 0 && s.state.isAutocommit() {
 		return present, errDiffers
 	}
@@ -72,10 +76,7 @@ func (s *Session) replay() (*settings, error) {
 		err := s.replayEntry(&entries[i], present)
 		present = entries[i].before.settings
 		if e, ok := errors.AsType[*answerError](err); ok {
-			if _, err := s.readStatus(e.Code); err != nil {
-				return present, errors.New(err.Error()) // a loss, whatever its type
-			}
-			return &settings{}, errDiffers
+			return &settings{}, s.examineReplayError(e.Code)
 		}
 		if err != nil {
 			return present, err
@@ -92,6 +93,26 @@ func (s *Session) replay() (*settings, error) {
 	s.transaction.wasReplayed = true
 	s.proxy.Metrics.Replays.Add(string(same), 1)
 	return present, nil
+}
+
+// examineReplayError returns the result of a replay in which a statement has got an error that it did not have before.
+func (s *Session) examineReplayError(code uint16) error {
+	status, err := s.readStatus(code)
+	if err != nil {
+		return errors.New(err.Error()) // a loss, whatever its type
+	}
+	isByDDL, err := s.wasAbortedByDDL(code, status)
+	if err != nil {
+		return err
+	}
+	if !isByDDL || !canRunAgain(&s.state, &s.transaction, &request{Statement: statement.Statement{Kind: statement.Read}}) {
+		return errDiffers
+	}
+	err = s.checkEngines()
+	if _, isObstacle := errors.AsType[*endError](err); isObstacle {
+		return errDiffers
+	}
+	return cmp.Or(err, errRunAgain)
 }
 
 func (s *Session) replayEntry(e *entry, present *settings) error {

@@ -33,10 +33,12 @@ type Session struct {
 
 	server          *cluster.Server
 	facts           facts
-	isRestored      bool   // the server has the state and the transaction
-	isRowCountStale bool   // the last statement on the server was not the client's
-	changedRows     uint64 // by the server's counters, when the proxy last read them
-	isSpoiled       bool   // its connection must not pass to another client
+	isRestored      bool              // the server has the state and the transaction
+	serverSettings  *settings         // those of the connection while it is not restored
+	conflicts       cluster.Conflicts // some time before the transaction began, or was last rolled back
+	isRowCountStale bool              // the last statement on the server was not the client's
+	changedRows     uint64            // by the server's counters, when the proxy last read them
+	isSpoiled       bool              // its connection must not pass to another client
 	openedAt        time.Time
 	isWriter        bool      // it has needed a mark
 	idleSince       time.Time // the end of the last command
@@ -72,17 +74,17 @@ type request struct {
 	newUser     *newUser
 	victim      *Session // which ends if this KILL succeeds
 
-	began                    time.Time
-	membership               string // of the cluster, some time before it was sent
-	losses, crashes, retries int
-	isRunning                bool           // on this connection
-	refusal                  *mysql.MyError // its answer on this connection
-	wasSent                  bool           // on any connection
-	isUnmarked               bool           // it can commit, and has no mark
-	wrapping                 wrapping       // on this connection
-	isCommitting             bool           // a statement was sent that commits the mark of the transaction
-	isCommitted              bool           // the fence has found its wrapping committed
-	mustSucceed              bool           // the fence has found that it committed, so an error would deny that
+	began                            time.Time
+	membership                       string // of the cluster, some time before it was sent
+	losses, crashes, retries, aborts int
+	isRunning                        bool           // on this connection
+	refusal                          *mysql.MyError // its answer on this connection
+	wasSent                          bool           // on any connection
+	isUnmarked                       bool           // it can commit, and has no mark
+	wrapping                         wrapping       // on this connection
+	isCommitting                     bool           // a statement was sent that commits the mark of the transaction
+	isCommitted                      bool           // the fence has found its wrapping committed
+	mustSucceed                      bool           // the fence has found that it committed, so an error would deny that
 
 	answer answer // of a wrapped statement, while it commits
 	next   state  // likewise
@@ -198,6 +200,9 @@ func (s *Session) dispatch(r *request) error {
 // execute runs a request until it has an answer. Any error that it does not know means that the connection is lost.
 func (s *Session) execute(r *request) error {
 	r.isAlone = s.state.isAlone() && !s.transaction.isAborted
+	if !s.state.inTransaction() {
+		s.conflicts = s.proxy.Conflicts()
+	}
 	for {
 		err := s.attempt(r)
 		if err == nil {
@@ -215,6 +220,9 @@ func (s *Session) execute(r *request) error {
 					continue
 				}
 			}
+		}
+		if errors.Is(err, errRunAgain) {
+			continue
 		}
 		if _, ok := errors.AsType[*endError](err); ok || errors.Is(err, errClientGone) {
 			return err

@@ -55,7 +55,8 @@ type entry struct {
 }
 
 func abortError() *mysql.MyError {
-	return mysql.NewError(mysql.ER_LOCK_DEADLOCK, "The transaction was rolled back by a failover, and holdfast-proxy could not replay it; try restarting transaction")
+	return mysql.NewError(mysql.ER_LOCK_DEADLOCK,
+		"The transaction was rolled back by a failover or by DDL, and holdfast-proxy could not replay it; try restarting transaction")
 }
 
 func (s *Session) dropEntries(why outcome) {
