@@ -110,7 +110,7 @@ func TestWhatStoredCodeLeavesIsNotLostSilently(t *testing.T) {
 	f.doAll(f.connect(classic), inNames("SELECT locks_NAME()"))
 	await(t, "the pin shows", func() bool { return f.pinned("named_lock") == "1" })
 
-	// Without the procedure, the account cannot read the text of root's routines.
+	// Without the procedure, a routine counts as one that takes a lock if the account cannot read its text, as in MariaDB 10.11.
 	direct := f.connectDirectly(classic)
 	visible := must(new(commitmark.Routines).Update(func(callees string) (rows [][]string, _ error) {
 		for row := range strings.SplitSeq(f.doAll(direct, commitmark.RoutinesQuery(callees, false)), ";") {
@@ -119,7 +119,9 @@ func TestWhatStoredCodeLeavesIsNotLostSilently(t *testing.T) {
 		return rows, nil
 	}))
 	find := func(name string) commitmark.Effect { return visible.Find(strings.ToUpper(inNames(name))) }
-	f.expect("effects", fmt.Sprint(find("harmless_NAME"), find("jobs_NAME"), find("runs_NAME"), find("counter")), "1 1 4 0")
+	isHidden := f.doAll(direct,
+		inNames("SELECT routine_definition IS NULL FROM information_schema.routines WHERE routine_name = 'harmless_NAME'"))
+	f.expect("effects", fmt.Sprint(find("harmless_NAME"), find("jobs_NAME"), find("runs_NAME"), find("counter")), isHidden+" 1 4 0")
 }
 
 func TestAReplayTakesNoLockThatWasRefused(t *testing.T) {
