@@ -97,6 +97,13 @@ func TestGuidesCreateTheResourcesOfTheScript(t *testing.T) {
 	script := regexp.MustCompile(` (constraint-)?id=\S+| cluster_host_map=\S+|-f new\.xml `).ReplaceAllString(readText(t, "../cmd/holdfast-cluster/testdata/readers.golden"), "")
 	script = regexp.MustCompile(`gcomm://\S+`).ReplaceAllString(script, "gcomm://db1,db2,db3")
 	script = regexp.MustCompile(`.*192\.168\.205\.8[2-4].*`).ReplaceAllString(script, "") // the guide creates one address for reading
+	// Only a cluster with addresses for reading has this parameter, so the guide adds it in the section on them.
+	const singleWriter = "single_writer=true"
+	_, readers, _ := strings.Cut(readText(t, "../docs/by-hand.md"), "## Floating IPs for reading")
+	if strings.Contains(script, singleWriter) != strings.Contains(readers, singleWriter) {
+		t.Errorf("only one of the script and by-hand.md sets %s with addresses for reading", singleWriter)
+	}
+	script = strings.ReplaceAll(script, " "+singleWriter, "")
 	want := pcsCommands(script, `resource create|constraint (colocation|order|location (vip|reader-\S+|add))`)
 	if len(want) != 14 {
 		t.Fatalf("the script creates %q, want three resources and eleven constraints", want)
