@@ -157,3 +157,18 @@ func TestSingleWriter(t *testing.T) {
 	check("stop", "1")
 	check("start", "1")
 }
+
+// A server that the agent may not make read-only keeps its turn as the holder.
+func TestDeniedReadOnly(t *testing.T) {
+	t.Parallel()
+	c := newDrainCluster(t, floatingIP)
+	db1 := c.nodes[0]
+	if err := db1.admission().SetSingleWriter(true); err != nil {
+		t.Fatal(err)
+	}
+	c.query(t, "REVOKE READ_ONLY ADMIN ON *.* FROM CURRENT_USER()")
+	db1.run(t, ocf.Success, "stop")
+	if out := db1.run(t, ocf.Success, "start"); !hasAddress(t, "eth0", floatingIP+"/24") {
+		t.Errorf("the node has no address: %s", out)
+	}
+}

@@ -1,8 +1,10 @@
 package admission
 
 import (
+	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"time"
 
 	"holdfast/internal/nodestate"
@@ -44,8 +46,8 @@ func (c *Conn) RefuseWrites(patience time.Duration) error {
 	if err != nil || value == "0" {
 		return err
 	}
-	// Without the mark, the node would count as unfit, and would stay read-only as the holder.
-	if err := c.server.writeFile(nodestate.ReadOnlyMark, 0); err != nil {
+	// Without the mark, the node would count as unfit, and would stay read-only as the holder. If /run is full, it is empty.
+	if err := c.server.writeFile(nodestate.ReadOnlyMark, 0); !c.server.RefusesWrites() {
 		return err
 	}
 	if _, err := c.Query(fmt.Sprint("SET SESSION max_statement_time=", patience.Seconds())); err != nil {
@@ -53,6 +55,9 @@ func (c *Conn) RefuseWrites(patience time.Duration) error {
 	}
 	if err = c.runWithin(patience+stallPatience, refuseWrites); err == nil || IsRefusal(err) {
 		_, _ = c.Query("SET SESSION max_statement_time=0") // the next statement reports a lost session
+	}
+	if IsDenied(err) { // with the mark, the floating IP would wait for an end of read_only that is denied too
+		err = errors.Join(err, c.server.removeFile(nodestate.ReadOnlyMark))
 	}
 	if err != nil {
 		return fmt.Errorf("make the server read-only: %w", err)
@@ -66,14 +71,15 @@ func (c *Conn) AcceptWrites() error {
 		return nil
 	}
 	// A statement that a stalled disk has held can still take effect. The mark then stays for the next call.
-	pending, err := c.Value("SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE INFO = '" + refuseWrites + "'")
+	// The table PROCESSLIST would need room for a temporary file.
+	sessions, err := c.Query("SHOW PROCESSLIST")
 	if err == nil {
 		_, err = c.Query("SET GLOBAL read_only=OFF")
 	}
 	if err != nil {
 		return fmt.Errorf("let the server accept writes: %w", err)
 	}
-	if pending != "0" {
+	if slices.ContainsFunc(sessions, func(row []string) bool { return row[infoColumn] == refuseWrites }) {
 		return nil
 	}
 	return c.server.removeFile(nodestate.ReadOnlyMark)

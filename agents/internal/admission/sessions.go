@@ -29,6 +29,22 @@ func (s Server) IsFormerWriter() bool {
 // address, and each of these sessions would go on reading without a wait. If new sessions must wait, call
 // [Conn.SetWaits] first. The caller must have the lock.
 func (c *Conn) EndWriterSessions(ctx context.Context) error {
+	// The scheduler comes last, because a stalled disk can hold it.
+	err := c.killWriters(ctx)
+	if err == nil {
+		return UnlessRefusal(c.ObserveScheduler(ctx, false))
+	}
+	// That disk can also hold a KILL at each attempt, which ends this session. The next holder starts its scheduler all the same.
+	if c.server.Scheduler().IsStarted {
+		if next, openErr := c.server.Open(ctx); openErr == nil {
+			defer next.Close()
+			_ = next.ObserveScheduler(ctx, false) // the service tries again
+		}
+	}
+	return err
+}
+
+func (c *Conn) killWriters(ctx context.Context) error {
 	if err := UnlessRefusal(c.SignalLeaving()); err != nil {
 		return err
 	}
@@ -41,10 +57,7 @@ func (c *Conn) EndWriterSessions(ctx context.Context) error {
 	if err := UnlessRefusal(c.signal(movesignal.Serving())); err != nil {
 		return err
 	}
-	if err := errors.Join(c.server.removeFile(formerWriterFile), c.awaitCommits(killed)); err != nil {
-		return err
-	}
-	return UnlessRefusal(c.ObserveScheduler(ctx, false)) // last, because a stalled disk can hold the scheduler
+	return errors.Join(c.server.removeFile(formerWriterFile), c.awaitCommits(killed))
 }
 
 // EndSessions ends the sessions of the selected TCP clients. It returns when none of them can begin a commit.
@@ -57,7 +70,7 @@ func (c *Conn) EndSessions(ctx context.Context, isSelected func(client netip.Add
 }
 
 // The columns of SHOW PROCESSLIST.
-const idColumn, userColumn, hostColumn, commandColumn, stateColumn = 0, 1, 2, 4, 6
+const idColumn, userColumn, hostColumn, commandColumn, stateColumn, infoColumn = 0, 1, 2, 4, 6, 7
 
 // isClient reports whether a row is the session of a selected TCP client. A replica that only reads the binary log is none.
 func isClient(row []string, isSelected func(client netip.AddrPort) bool) bool {
