@@ -42,7 +42,7 @@ func (t Task) AdviseMigration() step.Plan {
 func (t Task) requireMigratable(o *state.Observation, c state.Cluster) step.Plan {
 	reports, reason := o.Reports(state.Configuration), c.NotRunning(t.Settings, t.Names())
 	return step.Sequence(
-		refuse(plan.OlderNodes(t.Settings, reports)),
+		refuse(plan.OlderNodes(t.Settings, reports)), t.requireReadOnlyAdmin(o),
 		step.Decide(t.requireSetup), t.requirePackages(), requireRoomForLogs(o),
 		each(t.Names(t.Node), func(node string) step.Plan { return t.requireSameSettings(node, reports[node].Settings) }),
 		step.If(reason != "", step.Failf("migrate needs all nodes in service, but %s; see holdfast-cluster status", reason)),

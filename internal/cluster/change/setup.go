@@ -26,12 +26,24 @@ func (t Task) Setup() step.Plan {
 			}
 			return step.Sequence(t.warnOfTiming(o), t.startCluster(o),
 				step.Decide(func(o *state.Observation) step.Plan {
-					return refuse(plan.OlderNodes(t.Settings, o.Reports(state.Activity)))
+					return step.Sequence(refuse(plan.OlderNodes(t.Settings, o.Reports(state.Activity))), t.requireReadOnlyAdmin(o))
 				}),
 				t.configureCluster(), t.loadTimeZones(false),
 				step.Decide(func(o *state.Observation) step.Plan { return refuse(plan.MissingLinkOption(t.Settings, o.Corosync())) }))
 		}),
 		t.firstBackup())
+}
+
+// requireReadOnlyAdmin refuses SINGLE_WRITER if the agents could not end the read_only with which each server then starts.
+// The floating IP would wait on all nodes.
+func (t Task) requireReadOnlyAdmin(o *state.Observation) step.Plan {
+	if !t.SingleWriter {
+		return nil
+	}
+	rows, err := o.Query("SHOW GRANTS FOR mysql@localhost", 10*time.Second) // check reports a server or an account that is missing
+	granted := state.Submatches(`^GRANT .*(ALL PRIVILEGES|READ_ONLY ADMIN).* ON \*\.\* TO `, strings.Join(slices.Concat(rows...), "\n"))
+	return step.If(err == nil && len(granted) == 0, step.Failf("the account mysql of the agents lacks a privilege for SINGLE_WRITER, "+
+		`which READERS implies; run: mariadb -e "GRANT READ_ONLY ADMIN ON *.* TO mysql@localhost"`))
 }
 
 // configureCluster applies the settings to Corosync and Pacemaker. With long timeouts, but no early takeover, the loss of

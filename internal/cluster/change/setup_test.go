@@ -58,6 +58,28 @@ func TestNewClusterNeedsAStore(t *testing.T) {
 	w.do("db2", "setup").succeeds()
 }
 
+func TestSingleWriterIsRefused(t *testing.T) {
+	t.Parallel()
+	const limited = "GRANT SELECT, PROCESS, SUPER, CONNECTION ADMIN ON *.* TO `mysql`@`localhost`\n"
+	w := newMachines(t, threeNodes, withFences)
+	w.operate(w.doAtOnce("prepare")...)
+	w.do("db1", "setup").succeeds()
+	w.node("db3").lacksSingleWriter = true
+	w.node("db1").answers["SHOW GRANTS"] = state.Result{Stdout: limited}
+	w.do("db1", "setup").succeeds()
+
+	w.configure(threeNodes, withFences+"SINGLE_WRITER=yes\n")
+	w.log = nil
+	for _, want := range []string{"Holdfast is older on db3", "GRANT READ_ONLY ADMIN"} {
+		w.do("db1", "setup").fails(want)
+		w.do("db1", "migrate").fails(want)
+		w.node("db3").lacksSingleWriter = false
+	}
+	w.expectEvents("push", "")
+	w.node("db1").answers["SHOW GRANTS"] = state.Result{Stdout: strings.Replace(limited, "SUPER", "SUPER, READ_ONLY ADMIN", 1)}
+	w.do("db1", "setup").succeeds().runs("single_writer=true")
+}
+
 func TestPrepareAndSetupAreRejected(t *testing.T) {
 	t.Parallel()
 	nodes := func(nodes string) func(*machine) { return func(m *machine) { m.configure(nodes, withFences) } }

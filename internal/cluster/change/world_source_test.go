@@ -108,7 +108,7 @@ func (m *machine) Ask(question string) [][]byte {
 	for _, other := range m.machines {
 		if other != m && m.isOnline() && other.isOnline() && other.units[state.Service].IsActive() {
 			report := plan.Report(other.observe(), state.Question(question))
-			report.CanMigrate = !other.isOlder
+			report.CanMigrate, report.CanRefuseWrites = !other.isOlder, !other.lacksSingleWriter
 			answer, _ := json.Marshal(report)
 			answers = append(answers, answer)
 		}

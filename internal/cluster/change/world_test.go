@@ -71,7 +71,7 @@ type machine struct {
 
 	silence                                                int // the number of observations without an answer of Pacemaker
 	isOff, isUnclean, isCutOff, isBroken, isAuthenticated  bool
-	isOlder, hasLocalTable                                 bool
+	isOlder, lacksSingleWriter, hasLocalTable              bool
 	hasUpdates, hasKernelUpdate, isHalfInstalled           bool
 	usesOldLibraries, hasOldTables, isBackingUp, isLacking bool
 }
