@@ -141,7 +141,7 @@ func printBackups(ctx context.Context, h node.Host, format string, out io.Writer
 	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(w, "BACKUP\tTIME\tKIND\tCLUSTER\tTRANSACTION\tSTATE")
 	for _, b := range c.Backups {
-		state := b.Proof.String()
+		state := b.State()
 		if b.Replay.Outcome != "" {
 			state += "; replay " + string(b.Replay.Outcome)
 		}
@@ -176,7 +176,7 @@ func suggestBackups(c *cobra.Command) cobra.CompletionFunc {
 		}
 		var ids []string
 		for _, b := range stored.Backups {
-			ids = append(ids, cobra.CompletionWithDesc(b.ID, b.Kind()+", "+b.Proof.String()))
+			ids = append(ids, cobra.CompletionWithDesc(b.ID, b.Kind()+", "+b.State()))
 		}
 		return ids
 	})

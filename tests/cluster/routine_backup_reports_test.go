@@ -47,11 +47,10 @@ func testBackupReports(t *testing.T, f *fixture) {
 	t.Run("key file", func(t *testing.T) {
 		b.restartServer(t, createKeyFile+"\n"+writeOptions(keyOptions+"\ninnodb_encrypt_tables=ON\ninnodb_encrypt_log=ON"))
 		b.write(t, b.node, "CREATE TABLE shop.secret (id INT PRIMARY KEY); INSERT INTO shop.secret VALUES (1)")
-		b.backUp(t, keyFile, replayed)
-		b.checkHealthy(t, "note: .*"+keyFile)
-		b.checkExit(t, b.node, 1, "mv "+keyFile+" /root; trap 'mv /root/keys "+keyFile+"' EXIT; holdfast-backup restore files /srv/files",
-			"the key file "+keyFile+" cannot be read")
-		b.run(t, b.node, "test", "!", "-e", "/srv/files")
+		b.backUp(t, replayed)
+		checkNoMatch(t, b.checkHealthy(t), "note: .*"+keyFile)
+		b.checkExit(t, b.node, 0, "mv "+keyFile+" /root; trap 'mv /root/keys "+keyFile+"' EXIT; holdfast-backup restore files /srv/files")
+		b.run(t, b.node, "test", "-e", "/srv/files/shop/secret.ibd")
 	})
 }
 

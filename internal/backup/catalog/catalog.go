@@ -52,7 +52,8 @@ type Backup struct {
 
 	// Lists for messages: the tables whose rows Galera does not replicate, and the key files of encrypted tables.
 	Unreplicated, KeyFiles string
-	HasKeys                bool // the backup contains these files
+	HasKeys                bool       // the backup contains these files
+	KeyService             KeyService // instead of files
 
 	Proof  Proof
 	Replay Replay
@@ -69,8 +70,11 @@ type Proof struct {
 	Problem string    // why the backup cannot be used; "" if it can
 }
 
-// IsProven reports whether the backup was restored and found complete, and still can be restored.
-func (b Backup) IsProven() bool { return !b.Proof.Time.IsZero() && b.Proof.Problem == "" }
+// IsTested reports whether the backup was restored and found complete, and still can be restored while its keys exist.
+func (b Backup) IsTested() bool { return !b.Proof.Time.IsZero() && b.Proof.Problem == "" }
+
+// IsProven reports whether the backup is tested, and can also be restored after the loss of all nodes.
+func (b Backup) IsProven() bool { return b.IsTested() && b.KeyProblem() == "" }
 
 // IsFull reports whether the backup needs no other one.
 func (b Backup) IsFull() bool { return b.Base == "" }
@@ -234,6 +238,7 @@ func readBackup(s Snapshot, tags map[string]string) (Backup, error) {
 		ID: tags["id"], Base: tags["base"], Node: s.Hostname, Time: s.Time, Cluster: tags["cluster"],
 		LSN: tags["lsn"], Version: tags["version"], snapshots: []string{s.ID},
 		Unreplicated: unescape(tags["unreplicated"]), KeyFiles: unescape(tags["keys"]), HasKeys: tags["keys-stored"] != "",
+		KeyService: KeyService(tags["key-service"]),
 	}
 	var errs [6]error
 	var begun int64
@@ -260,7 +265,7 @@ func (b Backup) Tags() []string {
 	return tags("holdfast", b.Kind(), "id", b.ID, "base", b.Base, "begun", number(b.Begun.Unix()), "size", number(b.Size),
 		"cluster", b.Cluster, "seqno", number(b.Seqno), "gtid", b.GTID.String(), "last", b.Last.String(), "lsn", b.LSN,
 		"started", number(b.ServerStarted), "version", b.Version, "unreplicated", escape(b.Unreplicated), "keys", escape(b.KeyFiles),
-		"keys-stored", map[bool]string{true: "yes"}[b.HasKeys])
+		"keys-stored", map[bool]string{true: "yes"}[b.HasKeys], "key-service", string(b.KeyService))
 }
 
 // Notes returns a sentence for each thing that the backup cannot bring back.
@@ -270,7 +275,7 @@ func (b Backup) Notes() []string {
 		notes = append(notes, "Galera does not replicate the rows of these tables, so the backup has only the rows that were written on "+
 			b.Node+" until then; convert the tables to InnoDB: "+b.Unreplicated)
 	}
-	if b.KeyFiles != "" && !b.HasKeys {
+	if b.KeyService == OutsideService {
 		notes = append(notes, "the backup does not contain the keys of encrypted tables, and no restore works without them; "+
 			"keep a copy outside of the cluster: "+b.KeyFiles)
 	}
@@ -337,15 +342,15 @@ func (c Catalog) Chain(b Backup) ([]Backup, error) {
 	return chain, nil
 }
 
-// newestProven returns the last backup that match accepts and that is proven.
-func (c Catalog) newestProven(match func(Backup) bool) (Backup, bool) {
+// newestTested returns the last backup that match accepts and that is tested.
+func (c Catalog) newestTested(match func(Backup) bool) (Backup, bool) {
 	for _, b := range slices.Backward(c.Backups) {
-		if b.IsProven() && match(b) {
+		if b.IsTested() && match(b) {
 			return b, true
 		}
 	}
 	return Backup{}, false
 }
 
-// anyBackup makes newestProven accept each proven backup.
+// anyBackup makes newestTested accept each tested backup.
 func anyBackup(Backup) bool { return true }

@@ -21,9 +21,9 @@ func (c Catalog) Choose(before time.Time, transaction GTID) (Backup, error) {
 		}
 		return true
 	}
-	b, ok := c.newestProven(isSuitable)
+	b, ok := c.newestTested(isSuitable)
 	if ok && b.GTID.IsZero() {
-		older, ok := c.newestProven(func(b Backup) bool { return isSuitable(b) && !b.GTID.IsZero() })
+		older, ok := c.newestTested(func(b Backup) bool { return isSuitable(b) && !b.GTID.IsZero() })
 		if ok && c.RecoverableUntil(older).After(b.Time) {
 			return older, nil
 		}

@@ -35,7 +35,7 @@ func (c Catalog) Expired(p Policy, now time.Time) []string {
 			expired = append(expired, b.snapshots...)
 		}
 	}
-	hasProven := slices.ContainsFunc(kept, Backup.IsProven)
+	hasProven := slices.ContainsFunc(kept, Backup.IsTested)
 	covering, withChanges := coveringLogs(c.undoubtedLogs()), c.logsWithChanges(kept)
 	for _, l := range c.Logs {
 		if l.Archived.After(begin) || slices.Contains(withChanges, l.Snapshot) {
@@ -76,7 +76,7 @@ func (c Catalog) addNeeded(needed map[string]bool, p Policy, now time.Time) {
 	newest := -1
 	for i, b := range slices.Backward(c.Backups) {
 		chain, err := c.Chain(b)
-		if err != nil || !b.IsProven() {
+		if err != nil || !b.IsTested() {
 			continue
 		}
 		isOld := now.Sub(chain[0].Begun) >= time.Duration(p.KeepChains)*p.ChainTime

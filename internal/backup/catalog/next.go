@@ -49,7 +49,9 @@ type Next struct {
 // the cluster of source; see [Catalog.Of].
 func (c Catalog) Next(source Source, p Policy, now time.Time) Next {
 	isCurrent := func(b Backup) bool { return now.Sub(b.Begun) < p.Interval-timerSlack }
-	if newest, ok := c.newestProven(isCurrent); ok {
+	// A new backup gets the keys that one of 0.3 lacks, but it cannot move a service.
+	isEnough := func(b Backup) bool { return isCurrent(b) && (b.IsProven() || b.KeyService == NodeService) }
+	if newest, ok := c.newestTested(isEnough); ok {
 		return Next{Action: Wait, Reason: fmt.Sprintf("the newest backup, %s, is less than %s old", newest.ID, backupstatus.FormatAge(p.Interval))}
 	}
 	if last := c.last(); isCurrent(last) && last.Proof.Time.IsZero() {
@@ -66,7 +68,7 @@ func (c Catalog) NextCopy(source Source, p Policy, now time.Time) Next {
 	switch {
 	case len(c.Backups) == 0:
 		return full("the store has no backup of this cluster")
-	case err != nil, !last.IsProven():
+	case err != nil, !last.IsTested():
 		return full("the last backup is not proven")
 	case last.Node != source.Node:
 		return full("the last backup was made on " + last.Node)

@@ -19,7 +19,7 @@ const takeoverDelay = 90 * time.Minute
 // because only it can make an incremental one, unless isAsked: an operator asks this node for a backup.
 // Obstacle does not check whether a backup is due.
 func (c Catalog) Obstacle(nodes []Node, self string, isAsked bool, p Policy, now time.Time) string {
-	newest, proven := c.newestProven(anyBackup)
+	newest, proven := c.newestTested(anyBackup)
 	preferred, suitable := "", false
 	for _, n := range nodes {
 		switch {

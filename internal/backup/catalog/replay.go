@@ -63,7 +63,7 @@ func (r Replay) Tags(id string) []string {
 func (c Catalog) ReplayBase(b Backup, p Policy, isForced bool) (base Backup, obstacle string) {
 	c = c.Of(b.Cluster)
 	c.Backups = c.Backups[:max(0, slices.IndexFunc(c.Backups, func(other Backup) bool { return other.ID == b.ID }))]
-	base, ok := c.newestProven(func(other Backup) bool { return other.Seqno <= b.Seqno })
+	base, ok := c.newestTested(func(other Backup) bool { return other.Seqno <= b.Seqno })
 	switch {
 	case p.ReplayEvery == 0:
 		return base, "REPLAY_EVERY is 0"

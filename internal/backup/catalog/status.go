@@ -18,10 +18,13 @@ func (c Catalog) Status(p Policy, now time.Time) backupstatus.Status {
 	if len(c.Unreadable) > 0 {
 		s.Alarms = append(s.Alarms, c.DescribeUnreadable()+"; "+UnreadableRemedy)
 	}
-	newest, ok := c.newestProven(anyBackup)
-	if failure := c.backupFailure(newest); failure != "" {
-		s.Alarms = append(s.Alarms, failure)
+	tested, _ := c.newestTested(anyBackup)
+	for _, alarm := range []string{c.backupFailure(tested), tested.keyAlarm()} {
+		if alarm != "" {
+			s.Alarms = append(s.Alarms, alarm)
+		}
 	}
+	newest, ok := c.newestTested(Backup.IsProven)
 	if !ok {
 		return s
 	}

@@ -54,7 +54,7 @@ func (h Maker) prove(ctx context.Context, id string, isForced bool) error {
 		return err
 	}
 	if c, err = (archive.Archiver{Host: h.Host}).Update(ctx); err != nil {
-		return verdict(fmt.Sprintf("%s is proven, but the binary logs were not replayed: %v", id, err))
+		return verdict(fmt.Sprintf("%s, but the binary logs were not replayed: %v", passed(b), err))
 	}
 	r := catalog.Replay{Outcome: catalog.Skipped, From: base.ID, Detail: obstacle}
 	if obstacle != "" { // the status derives this from the store, too
@@ -70,12 +70,13 @@ func (h Maker) prove(ctx context.Context, id string, isForced bool) error {
 	if r = judge(r, cause); cause == nil {
 		r.Detail = "equal in " + want.String()
 	}
-	if err := h.saveReplay(ctx, id, r); err != nil {
+	if err := h.saveReplay(ctx, b, r); err != nil {
 		return err
 	}
 	// A run has done its job if there are no logs to test: the gap has its own alarm, and stops a restore.
 	if r.Outcome == catalog.Skipped && (isForced || errors.Is(cause, disk.ErrNoRoom)) {
-		return &cli.Failure{Status: shortfall.ExitIncomplete, Err: verdict(id + " is proven, but the binary logs that lead to it are not tested: " + r.Detail)}
+		untested := verdict(passed(b) + ", but the binary logs that lead to it are not tested: " + r.Detail)
+		return &cli.Failure{Status: shortfall.ExitIncomplete, Err: untested}
 	}
 	return nil
 }
@@ -108,7 +109,7 @@ func (h Maker) proveCopy(ctx context.Context, chain []catalog.Backup, use func(c
 	})
 	if err != nil {
 		err = fmt.Errorf("the backup %s is in the store, but not proven, because it could not be restored here: %w", b.ID, err)
-	} else if err = h.saveProof(ctx, b.ID, proof); err == nil {
+	} else if err = h.saveProof(ctx, b, proof); err == nil {
 		use(ctx, s)
 	}
 	if s != nil {
@@ -118,15 +119,26 @@ func (h Maker) proveCopy(ctx context.Context, chain []catalog.Backup, use func(c
 }
 
 // saveProof writes a proof to the store, and returns its problem as a verdict.
-func (h Maker) saveProof(ctx context.Context, id string, proof catalog.Proof) error {
-	if err := h.Store.SaveRecord(ctx, "proof.json", proof, h.Node, proof.Tags(id)); err != nil {
+func (h Maker) saveProof(ctx context.Context, b catalog.Backup, proof catalog.Proof) error {
+	if err := h.Store.SaveRecord(ctx, "proof.json", proof, h.Node, proof.Tags(b.ID)); err != nil {
 		return err
 	}
 	if proof.Problem != "" {
-		return verdict(fmt.Sprintf("the backup %s cannot be used: %s; the next run makes a full backup", id, proof.Problem))
+		return verdict(fmt.Sprintf("the backup %s cannot be used: %s; the next run makes a full backup", b.ID, proof.Problem))
 	}
-	h.Printf("%s is proven: counted %d of %d tables", id, proof.Counted, proof.Tables)
+	h.Printf("%s: counted %d of %d tables", passed(b), proof.Counted, proof.Tables)
+	if problem := b.KeyProblem(); problem != "" {
+		h.Printf("%s is not proven, because %s", b.ID, problem)
+	}
 	return nil
+}
+
+// passed begins a sentence about a backup whose test has found no problem.
+func passed(b catalog.Backup) string {
+	if b.KeyProblem() != "" {
+		return b.ID + " is tested"
+	}
+	return b.ID + " is proven"
 }
 
 // proveLogs replays the archived binary logs from base to b, and compares the result with want, the data of b. It
@@ -173,12 +185,13 @@ func judge(r catalog.Replay, err error) catalog.Replay {
 }
 
 // saveReplay writes a replay to the store, and returns its failure as a verdict.
-func (h Maker) saveReplay(ctx context.Context, id string, r catalog.Replay) error {
+func (h Maker) saveReplay(ctx context.Context, b catalog.Backup, r catalog.Replay) error {
+	id := b.ID
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
 	if err := h.Store.SaveRecord(ctx, "replay.json", r, h.Node, r.Tags(id)); err != nil {
-		return verdict(fmt.Sprintf("%s is proven, but the result of the replay is not saved: %v", id, err))
+		return verdict(fmt.Sprintf("%s, but the result of the replay is not saved: %v", passed(b), err))
 	}
 	if r.Outcome == catalog.Failed {
 		return verdict(fmt.Sprintf("%s. Both backups can be restored, but the points in time between them may not", r.Describe(id)))

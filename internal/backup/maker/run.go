@@ -122,6 +122,7 @@ func (h Maker) makeCopy(ctx context.Context, o Options, state server.State, next
 		return "", err
 	}
 	b.Unreplicated, b.KeyFiles = binlog.Printable(catalog.FormatList(omitted.UnreplicatedTables)), binlog.Printable(catalog.FormatList(omitted.KeyFiles))
+	b.KeyService = omitted.KeyService
 	h.Printf("copying the data of %s: %s, because %s", h.Node, b.Kind(), next.Reason)
 	if err := h.Server.WriteMarker(ctx, b.ID); err != nil {
 		return "", err

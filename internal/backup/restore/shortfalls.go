@@ -29,7 +29,7 @@ func backupShortfalls(b catalog.Backup) (found []shortfall.Shortfall) {
 		found = append(found, shortfall.Shortfall{
 			Problem: fmt.Sprintf("the backup %s cannot be used: %s", b.ID, b.Proof.Problem), Remedy: "choose a proven backup from: holdfast-backup list",
 		})
-	case !b.IsProven():
+	case !b.IsTested():
 		found = append(found, shortfall.Shortfall{Problem: "the backup " + b.ID + " is not proven", Remedy: "first run: holdfast-backup verify " + b.ID})
 	}
 	if b.Unreplicated != "" {

@@ -1,10 +1,16 @@
 package server
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
+	"net"
+	"net/url"
 	"os"
+	"slices"
+	"strings"
 
+	"holdfast/internal/backup/catalog"
 	"holdfast/internal/backup/disk"
 	"holdfast/internal/mariadb/keyfile"
 )
@@ -31,4 +37,29 @@ func WriteKeys(path string, keys keyfile.Set) error {
 		return nil
 	}
 	return disk.WriteJSON(path, keys, 0o600)
+}
+
+// locateKeyService returns whether the service at a URL runs on this machine, or on a node of wsrep_cluster_address. A proof
+// gets no file of the node, so only such a service could hide that it needs the nodes.
+func locateKeyService(ctx context.Context, service, clusterAddress string) catalog.KeyService {
+	resolve := func(address string) (addresses []net.IP) {
+		if u, err := url.Parse(address); err == nil && u.Hostname() != "" {
+			addresses, _ = net.DefaultResolver.LookupIP(ctx, "ip", u.Hostname()) // the proof fails if it cannot reach the service
+		}
+		return addresses
+	}
+	var nodes []net.IP
+	own, _ := net.InterfaceAddrs() // the list of the nodes has this one too
+	for _, address := range own {
+		if network, ok := address.(*net.IPNet); ok {
+			nodes = append(nodes, network.IP)
+		}
+	}
+	for node := range strings.SplitSeq(strings.TrimPrefix(clusterAddress, "gcomm://"), ",") {
+		nodes = append(nodes, resolve("gcomm://"+node)...)
+	}
+	if slices.ContainsFunc(resolve(service), func(ip net.IP) bool { return ip.IsLoopback() || slices.ContainsFunc(nodes, ip.Equal) }) {
+		return catalog.NodeService
+	}
+	return catalog.OutsideService
 }

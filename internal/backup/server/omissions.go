@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"holdfast/internal/backup/catalog"
 	"holdfast/internal/mariadb"
 	"holdfast/internal/mariadb/keyfile"
 )
@@ -15,6 +16,8 @@ type Omissions struct {
 	UnreplicatedTables []string
 	// KeyFiles are needed to read encrypted data. For a plugin without a file, the element is a description.
 	KeyFiles []string
+	// KeyService is set for such a plugin.
+	KeyService catalog.KeyService
 }
 
 // unreplicatedQuery returns the user tables whose rows stay on one node. The engines that it leaves out
@@ -24,8 +27,9 @@ const unreplicatedQuery = `SELECT CONCAT(TABLE_SCHEMA, '.', TABLE_NAME) FROM inf
 	AND NOT (ENGINE = 'MyISAM' AND FIND_IN_SET('REPLICATE_MYISAM', @@GLOBAL.wsrep_mode))
 	AND NOT (ENGINE = 'Aria' AND FIND_IN_SET('REPLICATE_ARIA', @@GLOBAL.wsrep_mode)) ORDER BY 1;`
 
-// keysQuery returns the settings of key files, and the other plugins that have keys.
-const keysQuery = `SHOW GLOBAL VARIABLES WHERE Variable_name IN ('datadir', 'file_key_management_filename', 'file_key_management_filekey');
+// keysQuery returns the settings of key files and services, and the other plugins that have keys.
+const keysQuery = `SHOW GLOBAL VARIABLES WHERE Variable_name IN ('datadir', 'file_key_management_filename', 'file_key_management_filekey',
+		'hashicorp_key_management_vault_url', 'wsrep_cluster_address');
 	SELECT 'plugin', PLUGIN_NAME FROM information_schema.PLUGINS
 	WHERE PLUGIN_TYPE = 'ENCRYPTION' AND PLUGIN_STATUS = 'ACTIVE' AND PLUGIN_NAME <> 'file_key_management';`
 
@@ -46,6 +50,7 @@ func (c Client) ReadOmissions(ctx context.Context) (Omissions, error) {
 	o := Omissions{UnreplicatedTables: slices.Concat(tables...), KeyFiles: keyfile.Paths(values)}
 	if plugin := values["plugin"]; plugin != "" {
 		o.KeyFiles = append(o.KeyFiles, "the keys of the plugin "+plugin)
+		o.KeyService = locateKeyService(ctx, values["hashicorp_key_management_vault_url"], values["wsrep_cluster_address"])
 	}
 	return o, nil
 }
