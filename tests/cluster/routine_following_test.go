@@ -95,6 +95,8 @@ func testFollowing(t *testing.T, f *fixture) {
 		t.Errorf("the mode of the login, and the number of lines with its password: %q", out)
 	}
 
+	const hasRunEvents = "SELECT VARIABLE_VALUE > 0 FROM information_schema.GLOBAL_STATUS WHERE VARIABLE_NAME = 'EXECUTED_EVENTS'"
+	f.checkEverywhere(t, hasRunEvents, "0")
 	f.killServer(t, holder)
 	shell(old.Name, oldServer+`"SET NAMES utf8mb4 COLLATE utf8mb4_unicode_ci; ALTER TABLE orders ADD state INT DEFAULT 1; CREATE USER late IDENTIFIED BY 'a'"`)
 	f.waitFollowing(t, others[0], func(followStatus) bool { return true })
@@ -112,6 +114,7 @@ func testFollowing(t *testing.T, f *fixture) {
 	f.waitHealthy(t, others[0])
 	f.waitSynced(t)
 	f.waitFollowing(t, holder, func(s followStatus) bool { return slices.Contains(s.Nodes, holder) })
+	f.checkEverywhere(t, hasRunEvents, "0")
 
 	t.Log(shell(holder, strings.Replace(guide[4].commands, "echo point the applications to the floating IP",
 		`mariadb -e "CREATE DATABASE moved; CREATE TABLE moved.writes (id INT PRIMARY KEY)"`, 1)))
@@ -125,7 +128,6 @@ func testFollowing(t *testing.T, f *fixture) {
 	t.Log("its longest wait before:", shell(old.Name, `awk 'NR > 1 && $1 - last > most { most = $1 - last } { last = $1 } END { print most, "s" }' /root/old-writes`))
 
 	eventNode, idle := f.holder(t)
-	const hasRunEvents = "SELECT VARIABLE_VALUE > 0 FROM information_schema.GLOBAL_STATUS WHERE VARIABLE_NAME = 'EXECUTED_EVENTS'"
 	f.waitSQL(t, eventNode, hasRunEvents, "1")
 	for _, node := range idle {
 		f.waitSQL(t, node, hasRunEvents, "0")

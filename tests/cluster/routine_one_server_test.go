@@ -18,7 +18,7 @@ func oneServerCases() []routineCase {
 		{name: "events-follow", expected: "events run only on the node with the floating IP, and none for one time runs twice", run: testEventsFollow},
 		{name: "single-writer", expected: "only the holder accepts writes, also if no service looks after a new server", run: testSingleWriter},
 		{
-			name: "encrypted-tables", expected: "check leads to encrypted logs, and a cluster without the keys restores them and the tables",
+			name: "encrypted-tables", expected: "check leads to encrypted logs, and a cluster without the keys restores them, tables and events",
 			run: testEncryptedTables, ownCluster: true,
 		},
 	}
@@ -136,8 +136,17 @@ func testSingleWriter(t *testing.T, f *fixture) {
 	f.setSingleWriter(t, "yes")
 	f.checkWriters(t, holder)
 	f.waitVerdicts(t, holder, verdict.OK, "would survive")
-	f.moveFloatingIPTo(t, others[0])
-	f.checkWriters(t, others[0])
+	f.checkReadPort(t, holder)
+	f.throughProxy(t, func() []string {
+		f.killHolder(t)
+		if now, _ := f.holder(t); now == others[0] {
+			f.moveFloatingIPTo(t, others[1])
+			f.checkWriters(t, others[1])
+		}
+		f.moveFloatingIPTo(t, others[0])
+		f.checkWriters(t, others[0])
+		return lab.NodeNames()
+	})
 
 	// The server restarts while no service looks after it.
 	const service = "systemctl kill --kill-who=main holdfast-takeover --signal="
@@ -156,6 +165,17 @@ func testSingleWriter(t *testing.T, f *fixture) {
 	f.checkWriters(t, holder)
 	f.waitSQL(t, holder, "SELECT @@global.wsrep_sync_wait", "0")
 
+	f.setSingleWriter(t, "no")
+	f.checkWriters(t, lab.NodeNames()...)
+	f.runSQL(t, holder, "DROP DATABASE single; DROP USER single@localhost")
+	f.undoAllChanges(t)
+	f.purgeCrmbridge(t)
+}
+
+// killHolder kills the server of the holder, and waits until all nodes are back with another one as the only writer.
+func (f *fixture) killHolder(t *testing.T) {
+	t.Helper()
+	holder, others := f.holder(t)
 	f.waitSuccessor(t, vip)
 	f.run(t, holder, "kill", "-KILL", f.serverPID(t, holder))
 	f.waitStatus(t, others[0], "the floating IP on another node", func(s clusterStatus) bool {
@@ -165,10 +185,24 @@ func testSingleWriter(t *testing.T, f *fixture) {
 	f.waitSynced(t)
 	holder, _ = f.holder(t)
 	f.checkWriters(t, holder)
+}
 
-	f.setSingleWriter(t, "no")
-	f.checkWriters(t, lab.NodeNames()...)
-	f.runSQL(t, holder, "DROP DATABASE single; DROP USER single@localhost")
+// checkReadPort writes through the port for reading of the HAProxy example until each node has answered. Only the holder may accept that.
+func (f *fixture) checkReadPort(t *testing.T, holder string) {
+	t.Helper()
+	f.enableLoadBalancers(t)
+	startHAProxy(t, f)
+	answered := map[string]bool{}
+	waitUntil(t, f.timeout, "an answer of each node through HAProxy", func(ctx context.Context) (string, bool) {
+		node, err := f.queryAt(ctx, "db1", haproxyReads, "SELECT @@hostname; REPLACE INTO chaos.pulse VALUES (8, NOW(6))")
+		if node != "" {
+			answered[node] = true
+			if node == holder && err != nil || node != holder && !strings.Contains(fmt.Sprint(err), "ERROR 1290") {
+				t.Fatalf("a write on %s has ended with %v, and %s has the floating IP", node, err, holder)
+			}
+		}
+		return fmt.Sprint(answered, err), len(answered) == len(lab.NodeNames())
+	})
 }
 
 func testEncryptedTables(t *testing.T, f *fixture) {
@@ -185,17 +219,36 @@ func testEncryptedTables(t *testing.T, f *fixture) {
 	f.runOnEachNode(t, `mariadb -e "PURGE BINARY LOGS BEFORE NOW()"`)
 	checkMatches(t, f.runCheck(t.Context(), "db1"), "ok +logs", "ok +gtids")
 
+	f.runSQL(t, "db1", `CREATE DATABASE jobs; CREATE TABLE jobs.runs (id INT AUTO_INCREMENT PRIMARY KEY, job TEXT, node TEXT, at DATETIME(6));
+		CREATE EVENT jobs.tick ON SCHEDULE EVERY 1 SECOND DO INSERT INTO jobs.runs (job, node, at) VALUES ('tick', @@hostname, NOW(6));
+		SET GLOBAL event_scheduler=ON`)
+	f.waitEventsOnHolder(t)
 	node := f.prepareBackups(t)
 	backup := f.provenBackups(t, node)[0]
 	f.runSQL(t, node, "INSERT INTO shop.t VALUES (2)")
 	f.runBackupCommand(t, node, "logs")
 	f.run(t, node, "pcs", "resource", "disable", "galera-clone", "--wait=200")
 	f.waitUnitsDown(t, lab.NodeNames()...)
+	stopped := strings.TrimSpace(f.run(t, node, "date", "+%s.%N"))
 	f.runOnEachNode(t, "rm "+keys+" "+options)
 	restore := "holdfast-backup restore cluster --yes --backup " + backup
 	f.checkExit(t, node, 1, restore, "lacks the keys of the backup")
 	f.runBackupCommand(t, node, "restore", "keys", "/root/keys", "--backup", backup)
-	f.run(t, node, "sh", "-ec", "for file in "+keys+" "+options+"; do install -o mysql -m 0600 /root/keys$file $file; done")
+	for _, file := range []string{keys, options} {
+		content := f.run(t, node, "cat", "/root/keys"+file)
+		for _, target := range lab.NodeNames() {
+			_, err := f.ExecInput(t.Context(), target, strings.NewReader(content), "sh", "-ec", "umask 077; cat >"+file+"; chown mysql "+file)
+			must(t, err)
+		}
+	}
 	f.checkExit(t, node, 0, restore)
-	f.waitSQL(t, node, "SELECT GROUP_CONCAT(id) FROM shop.t", "1,2")
+	f.waitHealthy(t, node)
+	for _, target := range lab.NodeNames() {
+		f.waitSQL(t, target, "SELECT GROUP_CONCAT(id) FROM shop.t", "1,2")
+	}
+	f.waitEventsOnHolder(t)
+	const started = "(SELECT UNIX_TIMESTAMP() - VARIABLE_VALUE - 1 FROM information_schema.GLOBAL_STATUS WHERE VARIABLE_NAME = 'UPTIME')"
+	if n := f.runSQL(t, node, "SELECT COUNT(*) FROM jobs.runs WHERE UNIX_TIMESTAMP(at) BETWEEN "+stopped+" AND "+started); n != "0" {
+		t.Errorf("the event has run %s times during the restore", n)
+	}
 }
