@@ -20,6 +20,7 @@ type agent struct {
 	admission admission.Server
 	// serverTimeout limits the statements of one change of the sessions.
 	serverTimeout time.Duration
+	comparedFile  string // see equality.ComparedFile
 }
 
 // agentDefinition returns the meta-data of the agent and the table of its actions.

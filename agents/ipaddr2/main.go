@@ -8,6 +8,7 @@ import (
 	"holdfast/agents/internal/degraded"
 	"holdfast/agents/internal/lease"
 	"holdfast/agents/internal/longpoll"
+	"holdfast/internal/equality"
 	"holdfast/internal/pacemaker"
 	"holdfast/internal/wsrep"
 	"holdfast/ocf"
@@ -37,6 +38,7 @@ func main() {
 		admission: server,
 
 		serverTimeout: admission.Timeout,
+		comparedFile:  equality.ComparedFile,
 	}
 	definition := agentDefinition(a)
 	longpoll.Extend(definition, stateDirectory, longpoll.Resource{Healthy: ocf.Success, Watch: a.watch, Check: a.monitorAndRestore})

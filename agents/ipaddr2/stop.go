@@ -41,6 +41,9 @@ func (a *agent) stop(ctx context.Context, req *ocf.Request) (ocf.Code, error) {
 	var ended []connection
 	if steps := plan.StopSteps(s.wanted.IP, s.wanted.Link, network); len(steps) > 0 {
 		link, hadClients = steps[0].Address.Link, true
+		if isFollowing {
+			a.awaitComparison(ctx, req)
+		}
 		if isFollowing && a.mayDrain(ctx, req, s) {
 			defer a.lockLeaving(ctx, req)()
 			ended = a.drain(ctx, req, s)

@@ -109,9 +109,9 @@ func DescribeRefusal(message string) string {
 	return Shorten(Printable(message), 300)
 }
 
-// LastDefinition returns the last DDL before an offset of a file, as it was written; the zero value if there is none. It
-// also returns the zero value if a transaction with a seqno up to after follows it.
-func LastDefinition(ctx context.Context, path string, offset, after int64) (last Statement, err error) {
+// FindDefinitions returns the DDL before an offset of a file that can have a seqno, as it was written. last is the highest
+// seqno that can be before the offset. The log has no seqno for DDL, and lacks what has failed, so there can be several.
+func FindDefinitions(ctx context.Context, path string, offset, seqno, last int64, keys ...[]byte) (found []Statement, err error) {
 	var current Transaction
 	err = ReadEvents(ctx, path, func(e Event) bool {
 		switch {
@@ -120,13 +120,16 @@ func LastDefinition(ctx context.Context, path string, offset, after int64) (last
 		case e.kind == gtidEvent:
 			current = Transaction{GTID: e.GTID, Time: e.Time, IsDDL: e.isStandalone}
 		case e.kind == queryEvent && current.IsDDL:
-			last = Statement{Transaction: current, Database: e.database, Text: e.text}
-		case e.kind == xidEvent && e.xid <= after:
-			last = Statement{}
+			found = append(found, Statement{Transaction: current, Database: e.database, Text: e.text})
+		case e.kind == xidEvent && e.xid <= seqno:
+			found = nil
+		case e.kind == xidEvent:
+			last = e.xid - 1
+			return false
 		}
 		return true
-	})
-	return last, err
+	}, keys...)
+	return found[max(0, len(found)-1-int(max(0, last-seqno))):], err
 }
 
 // DescribeStatement returns the begin of a statement for a message. It has no value, and so no password.

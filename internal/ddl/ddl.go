@@ -27,62 +27,108 @@ type Refusal struct {
 
 func (r *Refusal) Error() string { return r.Text }
 
-// NeedsGuard reports whether [Guard] must see a statement, which costs some queries. isSet reports whether the session has set
-// a variable. A new table takes no time, and has no rows, so only the settings matter for it.
-func NeedsGuard(text string, isSet func(variable string) bool) bool {
-	s := sqltext.SplitHead(text, "", 2)
-	if !s.StartsWith("CREATE TABLE") {
-		return isConcerned(text) && !s.StartsWith("CREATE TEMPORARY")
+// NeedsGuard reports whether [Guard] must see a text, which costs some queries. isSet reports whether the session has set
+// a variable. A new table takes no time, and has no rows, so mostly the settings matter for it.
+func NeedsGuard(text string, isLocked bool, isSet func(variable string) bool) bool {
+	for mayHaveSet := false; text != ""; {
+		var first string
+		first, text = sqltext.Cut(text, "")
+		s := sqltext.SplitHead(first, "", 2)
+		switch {
+		case !isConcerned(first, isLocked):
+			mayHaveSet, isLocked = mayHaveSet || s.StartsWith("SET"), isLocked || s.StartsWith("LOCK")
+		case isLocked, mayHaveSet, !s.StartsWith("CREATE TABLE"):
+			return true
+		case slices.ContainsFunc(carried, func(name string) bool {
+			return isSet(name) && (name != "time_zone" || strings.Contains(strings.ToUpper(first), "TIMESTAMP"))
+		}), hasQuery(sqltext.Split(first, "")):
+			return true
+		}
 	}
-	return slices.ContainsFunc(carried, func(name string) bool {
-		return isSet(name) && (name != "time_zone" || strings.Contains(strings.ToUpper(text), "TIMESTAMP"))
-	})
+	return false
 }
 
-func isConcerned(text string) bool {
-	s := sqltext.SplitHead(text, "", 2)
-	return s.StartsWith("CREATE", "ALTER", "RENAME", "OPTIMIZE", "DROP INDEX", "SET STATEMENT")
+func isConcerned(text string, isLocked bool) bool {
+	s := sqltext.SplitHead(text, "", 4)
+	if s.StartsWith("SET STATEMENT") {
+		s, _ = cutSettings(sqltext.Split(text, ""))
+	}
+	return !s.StartsWith("CREATE TEMPORARY", "CREATE OR REPLACE TEMPORARY", "DROP TEMPORARY", "DROP PREPARE") &&
+		(s.StartsWith("CREATE", "ALTER", "RENAME", "OPTIMIZE", "DROP INDEX", "GRANT", "REVOKE") ||
+			isLocked && s.StartsWith("DROP", "TRUNCATE", "REPAIR", "ANALYZE TABLE"))
 }
 
-// Guard returns what to run instead of a text, of which it reads the first statement, so that it has the same result on all nodes; or a [*Refusal].
-func Guard(text string, session Session) (string, error) {
-	if !isConcerned(text) {
-		return text, nil
-	}
-	if s, _ := cutSettings(sqltext.Split(text, "")); !isConcerned(s.String()) {
-		return text, nil
-	}
-	rows, err := session(unlimited + "SELECT @@sql_mode, @@version, CURRENT_USER() LIMIT 1")
+// guard has the session as the statements so far leave it.
+type guard struct {
+	session           Session
+	account, database string
+	isOld             bool              // MariaDB 10, in which SUPER includes SET USER, and alter_algorithm has an effect
+	assigned          map[string]string // by earlier statements of the text; "" for a value that is no constant
+	isLocked          bool              // the session holds LOCK TABLES
+	locks             sqltext.Tokens    // the statement that has locked them, if it is in the text
+	isUsed            bool              // earlier statements may have changed rows, the database or the role
+	temporary, roles  []string          // that they have created
+}
+
+// Guard returns what to run instead of a text, so that its statements have the same result on all nodes; or a [*Refusal], and
+// then none of them must run. isLocked means that the session holds LOCK TABLES.
+func Guard(text string, isLocked bool, session Session) (string, error) {
+	rows, err := session(unlimited + "SELECT @@sql_mode, @@version, CURRENT_USER(), IFNULL(DATABASE(), '') LIMIT 1")
 	if err != nil || len(rows) == 0 {
 		return text, err
 	}
-	isOld := strings.HasPrefix(rows[0][1], "10.") // in which SUPER includes SET USER, and alter_algorithm has an effect
-	whole := sqltext.Split(text, rows[0][0])
+	mode := rows[0][0]
+	g := guard{
+		session: session, isOld: strings.HasPrefix(rows[0][1], "10."), account: rows[0][2], database: rows[0][3], isLocked: isLocked,
+		assigned: map[string]string{},
+	}
+	var result strings.Builder
+	for _, statement := range splitQuery(text, mode) {
+		guarded := statement
+		if isConcerned(statement, g.isLocked) {
+			if guarded, err = g.guard(statement, mode); err != nil {
+				return "", err
+			}
+		}
+		g.follow(statement, mode)
+		result.WriteString(guarded)
+	}
+	return result.String(), nil
+}
+
+// guard takes one statement, with its semicolon.
+func (g *guard) guard(text, mode string) (string, error) {
+	whole := sqltext.Split(text, mode)
 	s, own := cutSettings(whole)
-	following := "" // the statements after the first one run in a session that the first may have changed, so nothing is known of them
+	following := ""
 	if end := slices.IndexFunc(s, func(t sqltext.Token) bool { return t.Text == ";" }); end >= 0 {
 		s, following = s[:end], s[end:].String()
 	}
-	kind := slices.IndexFunc(s, func(t sqltext.Token) bool {
-		return t.Kind == sqltext.Word && t.Is("TABLE", "TABLES", "INDEX", "TRIGGER", "VIEW", "PROCEDURE", "FUNCTION", "EVENT",
-			"PACKAGE", "TEMPORARY",
-			"SEQUENCE", "DATABASE", "SCHEMA", "USER", "ROLE", "SERVER")
-	})
+	kind := kindOf(s)
+	if err := g.checkLocks(s, kind); err != nil {
+		return "", err
+	}
 	switch {
+	case s.StartsWith("GRANT", "REVOKE"):
+		return text, g.checkGrant(s)
+	case s.StartsWith("DROP", "TRUNCATE", "REPAIR", "ANALYZE") && !s.StartsWith("DROP INDEX"):
+		return text, nil
 	case s.At(kind).Is("TRIGGER", "VIEW"):
-		return text, checkDefiner(s[:kind], rows[0][2], isOld, session)
+		return text, g.checkDefiner(s[:kind])
 	case s.StartsWith("RENAME") && s.At(kind).Is("TABLE", "TABLES"):
-		return renameTemporary(text, following, s[s.Skip(kind+1, "IF EXISTS"):], session)
-	case !s.At(kind).Is("TABLE", "TABLES", "INDEX"), s.StartsWith("CREATE") && s.At(kind).Is("TABLE") && hasQuery(s):
-		return text, nil // the rows of CREATE TABLE ... SELECT are replicated, and so is its definition
+		return g.renameTemporary(text, following, s[s.Skip(kind+1, "IF EXISTS"):])
+	case !s.At(kind).Is("TABLE", "TABLES", "INDEX"):
+		return text, nil
+	case s.StartsWith("CREATE") && s.At(kind).Is("TABLE") && hasQuery(s): // its rows are replicated, and so is its definition
+		return text, g.checkEngine(s)
 	}
 	if s.StartsWith("ALTER") {
-		at := s.Skip(kind+1, "IF EXISTS")
-		if err := checkNewColumns(s[at:min(s.NameEnd(at), len(s))], s[min(s.NameEnd(at), len(s)):], session); err != nil {
+		at := min(s.Skip(kind+1, "IF EXISTS"), len(s))
+		if err := g.checkChanges(s[at:min(s.NameEnd(at), len(s))], s[min(s.NameEnd(at), len(s)):]); err != nil {
 			return "", err
 		}
 	}
-	settings, err := readSettings(s, own, isOld, session)
+	settings, err := g.readSettings(s, own)
 	if err != nil || len(settings) == 0 {
 		return text, err
 	}
@@ -90,6 +136,14 @@ func Guard(text string, session Session) (string, error) {
 		return "SET STATEMENT " + strings.Join(settings, ", ") + " FOR " + text, nil
 	}
 	return whole[:len(own)+2].String() + ", " + strings.Join(settings, ", ") + whole[len(own)+2:].String(), nil // the last value counts
+}
+
+// kindOf returns the index of the keyword for the kind of object in DDL, or -1.
+func kindOf(s sqltext.Tokens) int {
+	return slices.IndexFunc(s, func(t sqltext.Token) bool {
+		return t.Kind == sqltext.Word && t.Is("TABLE", "TABLES", "INDEX", "TRIGGER", "VIEW", "PROCEDURE", "FUNCTION", "EVENT",
+			"PACKAGE", "TEMPORARY", "SEQUENCE", "DATABASE", "SCHEMA", "USER", "ROLE", "SERVER")
+	})
 }
 
 // cutSettings splits SET STATEMENT settings FOR statement.
@@ -109,15 +163,17 @@ var (
 	carried = []string{ //nolint:gochecknoglobals // a constant
 		"system_versioning_alter_history", "innodb_strict_mode", "innodb_compression_default", "time_zone",
 		"div_precision_increment", "default_week_format", "lc_time_names", "sql_notes", "old_mode", "max_statement_time",
+		"max_error_count", "note_verbosity", // the vote compares all notes of a statement that fails
 	}
 	plainValue = regexp.MustCompile(`^[\w+:/,.-]*$`)
 	number     = regexp.MustCompile(`^[\d.]+$`)
 )
 
 // readSettings returns the assignments that give each node the settings of the session. own are those of the statement.
-func readSettings(s, own sqltext.Tokens, isOld bool, session Session) (settings []string, err error) {
+func (g *guard) readSettings(s, own sqltext.Tokens) (settings []string, err error) {
+	session := g.session
 	names, columns := append([]string{"timestamp"}, carried...), "@@timestamp, ''"
-	if isOld {
+	if g.isOld {
 		names = append(names, "alter_algorithm")
 	}
 	for _, name := range names[1:] {
@@ -135,10 +191,21 @@ func readSettings(s, own sqltext.Tokens, isOld bool, session Session) (settings 
 		return slices.ContainsFunc(s, func(t sqltext.Token) bool { return t.Is(words...) })
 	}
 	for i, name := range names {
-		switch value, global := rows[0][2*i], rows[0][2*i+1]; {
+		value, global := rows[0][2*i], rows[0][2*i+1]
+		assigned, isAssigned := g.assigned[name]
+		if strings.EqualFold(assigned, "DEFAULT") && name != "timestamp" {
+			value = global
+		} else if isAssigned && !strings.EqualFold(assigned, "DEFAULT") {
+			value = assigned
+		}
+		switch {
 		case name == "max_statement_time": // only the first node would give up, and leave the table as it was
-			if isLimited || strings.Trim(value, "0.") != "" || has(own, name) {
+			if isLimited || strings.Trim(value, "0.") != "" || isAssigned || has(own, name) {
 				settings = append(settings, name+" = 0")
+			}
+		case isAssigned && assigned == "" && !has(own, name): // a dump restores its settings from variables
+			if s.StartsWith("ALTER") {
+				return nil, unsupported("the other nodes do not get the value of " + name + "; send SET as a query of its own")
 			}
 		case has(own, name), !plainValue.MatchString(value):
 		case name == "timestamp": // the other nodes get only its whole seconds
@@ -160,6 +227,14 @@ func readSettings(s, own sqltext.Tokens, isOld bool, session Session) (settings 
 		}
 	}
 	return settings, err
+}
+
+// tableName completes a name with the database of the session.
+func (g *guard) tableName(s sqltext.Tokens) sqltext.TableName {
+	if s.Has(1, ".") {
+		return sqltext.TableName{Database: s.At(0).Value(), Table: s.At(2).Value()}
+	}
+	return sqltext.TableName{Database: g.database, Table: s.At(0).Value()}
 }
 
 func isPlainUTF8(t sqltext.Token) bool {
@@ -194,24 +269,57 @@ func OwnValue(change sqltext.Tokens) string {
 	return ""
 }
 
-func checkNewColumns(table, rest sqltext.Tokens, session Session) error {
+// checkChanges takes the parts of ALTER TABLE.
+func (g *guard) checkChanges(table, rest sqltext.Tokens) error {
 	changes, _ := rest[rest.Skip(0, "NOWAIT"):].List()
 	for _, change := range changes {
-		function := OwnValue(change)
-		if function == "" {
+		function, renames := OwnValue(change), change.StartsWith("RENAME") && !change.At(1).Is("COLUMN", "INDEX", "KEY")
+		hasFile := change.StartsWith("DISCARD TABLESPACE", "IMPORT TABLESPACE")
+		if function == "" && !renames && !hasFile {
 			continue
 		}
-		if isTemporary, err := isTemporary(table, session); isTemporary || err != nil {
+		if isTemporary, err := g.isTemporary(table); isTemporary || err != nil {
 			return err
 		}
-		if rows, err := session(unlimited + "SELECT 1 FROM " + name(table) + " LIMIT 1"); len(rows) == 0 {
-			return err
+		switch {
+		case hasFile:
+			return unsupported("a tablespace would be discarded or imported on only one node; import a dump with holdfast-cluster import")
+		case renames:
+			at := change.Skip(1, "TO", "AS", "=")
+			if err := g.checkNewName(table, change[at:min(change.NameEnd(at), len(change))]); err != nil {
+				return err
+			}
+			continue
 		}
-		return unsupported(fmt.Sprintf("each node would give the rows of the table its own values from %s; add the column without "+
-			"this default,"+
-			" then run ALTER TABLE ... ALTER COLUMN ... SET DEFAULT, and fill the column with UPDATE", function))
+		if rows, err := g.session(unlimited + "SELECT 1 FROM " + name(table) + " LIMIT 1"); err != nil {
+			return err
+		} else if len(rows) > 0 || g.isUsed {
+			return unsupported(fmt.Sprintf("each node would give the rows of the table its own values from %s; add the column without "+
+				"this default, then run ALTER TABLE ... ALTER COLUMN ... SET DEFAULT, and fill the column with UPDATE", function))
+		}
 	}
 	return nil
+}
+
+// checkEngine takes CREATE TABLE ... SELECT, whose engine the server does not check.
+func (g *guard) checkEngine(s sqltext.Tokens) error {
+	engine, depth := g.assigned["default_storage_engine"], 0
+	for i := 0; i < len(s) && !s[i].Is("SELECT"); i++ {
+		if depth += map[string]int{"(": 1, ")": -1}[s[i].Text]; depth == 0 && s[i].Is("ENGINE") && !s.At(i-1).Is("TABLE", "EXISTS", ".") {
+			engine = s.At(s.Skip(i+1, "=")).Value()
+		}
+	}
+	if engine == "" {
+		rows, err := g.session(unlimited + "SELECT @@default_storage_engine LIMIT 1")
+		if len(rows) == 0 {
+			return err
+		}
+		engine = rows[0][0]
+	}
+	if (sqltext.Token{Text: engine}).Is("InnoDB", "INNOBASE", "DEFAULT") {
+		return nil
+	}
+	return unsupported("only one node would have this table, because Galera replicates only InnoDB; use ENGINE=InnoDB")
 }
 
 // name returns the text of a name, without the comments around its parts.
@@ -222,18 +330,21 @@ func name(s sqltext.Tokens) (text string) {
 	return text
 }
 
-func isTemporary(table sqltext.Tokens, session Session) (bool, error) {
-	rows, err := session(unlimited + "SHOW CREATE TABLE " + name(table))
+func (g *guard) isTemporary(table sqltext.Tokens) (bool, error) {
+	if slices.Contains(g.temporary, g.tableName(table).Quoted()) {
+		return true, nil
+	}
+	rows, err := g.session(unlimited + "SHOW CREATE TABLE " + name(table))
 	return len(rows) > 0 && strings.HasPrefix(rows[0][1], "CREATE TEMPORARY "), err
 }
 
 // renameTemporary keeps the new name of a temporary table from the other nodes. RENAME TABLE would fail there; ALTER TABLE stays here.
-func renameTemporary(text, following string, s sqltext.Tokens, session Session) (string, error) {
+func (g *guard) renameTemporary(text, following string, s sqltext.Tokens) (string, error) {
 	pairs, _ := s.List()
 	for _, pair := range pairs {
 		end := min(pair.NameEnd(0), len(pair))
 		to := pair.Index("TO") + 1
-		switch isTemporary, err := isTemporary(pair[:end], session); {
+		switch isTemporary, err := g.isTemporary(pair[:end]); {
 		case err != nil:
 			return "", err
 		case isTemporary && len(pairs) == 1 && to > 0:
@@ -244,40 +355,4 @@ func renameTemporary(text, following string, s sqltext.Tokens, session Session) 
 		}
 	}
 	return text, nil
-}
-
-// globalGrant matches the privileges for all databases in a line of SHOW GRANTS.
-var globalGrant = regexp.MustCompile(`^GRANT ([A-Z_ ,]+) ON \*\.\* TO `)
-
-// checkDefiner refuses what the first node would refuse only after the others have created the object. head is the statement
-// before TRIGGER or VIEW.
-func checkDefiner(head sqltext.Tokens, account string, isOld bool, session Session) error {
-	at := head.Index("DEFINER =") + 2
-	if at < 2 || at == len(head) || head.At(at).Kind == sqltext.Word && head.At(at).Is("CURRENT_USER", "CURRENT_ROLE") {
-		return nil
-	}
-	user, host := head.At(at).Value(), "%"
-	if head.Has(at+1, "@") {
-		host = head.At(at + 2).Value()
-		for i := at + 3; head.At(i).Kind == sqltext.Variable; i++ {
-			host += head[i].Text
-		}
-	}
-	if ownHost, isOwnUser := strings.CutPrefix(account, user+"@"); isOwnUser && strings.EqualFold(ownHost, host) {
-		return nil
-	}
-	grants, err := session(unlimited + "SHOW GRANTS")
-	for _, row := range grants {
-		if m := globalGrant.FindStringSubmatch(row[0]); m != nil && slices.ContainsFunc(strings.Split(m[1], ", "),
-			func(privilege string) bool {
-				return privilege == "ALL PRIVILEGES" || privilege == "SET USER" || privilege == "SUPER" && isOld
-			}) {
-			return nil
-		}
-	}
-	if err != nil {
-		return err
-	}
-	return &Refusal{Number: 1227, State: "42000", Text: "Access denied; you need the SET USER privilege for another DEFINER; remove " +
-		"the DEFINER from the statement"}
 }

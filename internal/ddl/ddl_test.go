@@ -14,7 +14,7 @@ func fakeSession(version, grants string, settings map[string]string) Session {
 	return func(query string) ([][]string, error) {
 		switch query = strings.TrimPrefix(query, unlimited); {
 		case strings.HasPrefix(query, "SELECT @@sql_mode"):
-			return [][]string{{"", version, "app@10.0.%"}}, nil
+			return [][]string{{"", version, "app@10.0.%", "shop"}}, nil
 		case strings.HasPrefix(query, "SELECT @@timestamp"):
 			var row []string
 			for column := range strings.SplitSeq(strings.TrimSuffix(query[len("SELECT "):], " LIMIT 1"), ", ") {
@@ -22,6 +22,12 @@ func fakeSession(version, grants string, settings map[string]string) Session {
 				row = append(row, cmp.Or(settings[column], map[string]string{"@@timestamp": "1800000000.500000"}[column], base))
 			}
 			return [][]string{row}, nil
+		case strings.Contains(query, "@@default_storage_engine"):
+			return [][]string{{cmp.Or(settings["engine"], "InnoDB")}}, nil
+		case strings.Contains(query, "APPLICABLE_ROLES"):
+			return [][]string{{"clerk"}}, nil
+		case strings.HasPrefix(query, "SELECT COUNT(*) FROM locked "):
+			return [][]string{{"0"}}, nil
 		case query == "SHOW GRANTS":
 			return [][]string{{grants}}, nil
 		case query == "SHOW CREATE TABLE tmp":
@@ -40,6 +46,7 @@ func TestGuard(t *testing.T) {
 	for _, c := range []struct {
 		in, want, version, grants string
 		settings                  map[string]string
+		isLocked                  bool
 	}{
 		{in: trigger, want: "refused: SET USER"},
 		{in: "ALTER DEFINER = root@localhost VIEW v AS SELECT 1", want: "refused: SET USER"},
@@ -76,9 +83,47 @@ func TestGuard(t *testing.T) {
 		{in: "RENAME TABLE tmp TO shop.other;", want: "ALTER TABLE tmp RENAME TO shop.other;"},
 		{in: "RENAME TABLE a TO b, tmp TO c", want: "refused: one table at a time"},
 		{in: "RENAME TABLE a TO b"},
+
+		{in: "CREATE TABLE u ENGINE=MyISAM SELECT 1", want: "refused: InnoDB"},
+		{in: "CREATE TABLE u SELECT 1", settings: map[string]string{"engine": "Aria"}, want: "refused: InnoDB"},
+		{in: "CREATE TABLE engine (engine INT) SELECT engine FROM cars"},
+		{in: "ALTER TABLE t DISCARD TABLESPACE", want: "refused: a dump"},
+		{in: "GRANT boss TO app", want: "refused: ADMIN OPTION"},
+		{in: "REVOKE ADMIN OPTION FOR boss FROM app", want: "refused: ADMIN OPTION"},
+		{in: "GRANT clerk TO app"}, {in: "GRANT SELECT ON t TO app"}, {in: "CREATE ROLE boss; GRANT boss TO app"},
+		{in: "GRANT PROXY ON root@localhost TO app", want: "refused: PROXY"},
+		{in: "GRANT PROXY ON root@localhost TO app", grants: "GRANT PROXY ON ''@'%' TO 'app'@'10.0.%' WITH GRANT OPTION"},
+		{in: "ALTER TABLE t RENAME TO other.t", want: "refused: CREATE for other.t"},
+		{in: "ALTER TABLE a_1.t RENAME a_2.t", grants: "GRANT INSERT, CREATE, DROP ON `a\\_%`.* TO `app`@`10.0.%`"},
+		{in: "ALTER TABLE a_1.t RENAME ab.t", grants: "GRANT INSERT, CREATE, DROP ON `a\\_%`.* TO `app`@`10.0.%`", want: "refused: ab.t"},
+		{in: "ALTER TABLE t RENAME u, RENAME COLUMN a TO b"},
+
+		{in: "ALTER TABLE locked ADD a INT", isLocked: true}, {in: "TRUNCATE locked", isLocked: true},
+		{in: "CREATE INDEX i ON t (a)", isLocked: true, want: "refused: shop.t was not locked"},
+		{in: "DROP TABLE locked, t", isLocked: true, want: "refused: shop.t was not locked"},
+		{in: "CREATE VIEW v AS SELECT 1", isLocked: true, want: "refused: UNLOCK"},
+		{in: "UNLOCK TABLES; DROP TABLE t", isLocked: true},
+		{in: "LOCK TABLES `t` WRITE, u READ; /*!40000 ALTER TABLE t DISABLE KEYS */; UNLOCK TABLES; DROP TABLE u"},
+		{in: "LOCK TABLES `t` WRITE, u READ; DROP TABLE u", want: "refused: shop.u was not locked"},
+
+		{in: "DO ';'; " + trigger, want: "refused: SET USER"},
+		{in: "SET max_statement_time=0.05, @@SESSION.innodb_strict_mode=OFF; ALTER TABLE t ADD a INT; DO 1",
+			want: "SET max_statement_time=0.05, @@SESSION.innodb_strict_mode=OFF;SET STATEMENT innodb_strict_mode = 'OFF', " +
+				"max_statement_time = 0 FOR  ALTER TABLE t ADD a INT; DO 1"},
+		{in: "SET time_zone=@old; ALTER TABLE t ADD a INT", want: "refused: a query of its own"},
+		{in: "CREATE TABLE e (a INT); ALTER TABLE e ADD b UUID DEFAULT UUID()"},
+		{in: "INSERT INTO e VALUES (1); ALTER TABLE e ADD b UUID DEFAULT UUID()", want: "refused: UUID()"},
+		{in: "CREATE PROCEDURE p() BEGIN DO CASE WHEN 1 THEN 2 END; IF 1 THEN DO 1; END IF; ALTER TABLE t FORCE; END", settings: limited},
+		{in: "CREATE PROCEDURE p() IF 1 THEN DO 1; ALTER TABLE t FORCE; END IF", settings: limited},
+		{in: "CREATE PROCEDURE p() BEGIN SELECT begin, end FROM t; END; " + trigger, want: "refused: SET USER"},
+		{in: "GRANT"}, {in: "DROP TRIGGER", isLocked: true}, {in: "ALTER TABLE tmp RENAME"}, {in: "SET; SET ,; LOCK TABLES"},
 		{in: "ALTER TABLE"}, {in: "RENAME TABLE"}, {in: "CREATE DEFINER = VIEW"}, {in: "SET STATEMENT FOR"}, {in: "ALTER TABLE a."},
 	} {
-		got, err := Guard(c.in, fakeSession(cmp.Or(c.version, "10.11.19"), cmp.Or(c.grants, own), c.settings))
+		got, err := Guard(c.in, c.isLocked, fakeSession(cmp.Or(c.version, "10.11.19"), cmp.Or(c.grants, own), c.settings))
+		isSet := func(name string) bool { return c.settings["@@"+name] != "" }
+		if c.want != "" && !NeedsGuard(c.in, c.isLocked, isSet) {
+			t.Errorf("%s needs no guard", c.in)
+		}
 		if cause, isRefused := strings.CutPrefix(c.want, "refused: "); isRefused {
 			if r, _ := errors.AsType[*Refusal](err); r == nil || !strings.Contains(r.Text, cause) {
 				t.Errorf("%s: %q, %v; want a refusal with %q", c.in, got, err, cause)

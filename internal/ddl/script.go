@@ -14,8 +14,8 @@ type Script struct{ settings map[string]string }
 // Assign takes one assignment of SET to a variable of the session.
 func (c *Script) Assign(a sqltext.Tokens) {
 	name, at := strings.ToLower(a.At(0).Value()), a.Skip(1, ":", "=")
-	// Each dump switches the notes off, and they count only if a statement fails. The last two have no effect in a prefix.
-	if !slices.Contains(carried, name) || slices.Contains([]string{"sql_notes", "old_mode", "max_statement_time"}, name) {
+	// The last two have no effect in a prefix.
+	if !slices.Contains(carried, name) || slices.Contains([]string{"old_mode", "max_statement_time"}, name) {
 		return
 	}
 	if delete(c.settings, name); len(a) == at+1 && !a[at].Is("DEFAULT") { // a dump restores a value from a variable
@@ -38,7 +38,9 @@ func (c *Script) Prefix(s sqltext.Tokens) string {
 	}
 	var settings []string
 	for _, name := range slices.Sorted(maps.Keys(c.settings)) {
-		if name != "time_zone" || hasZone {
+		// Each dump also switches the notes off. They count in the vote on a statement that fails, which a dump's own do not.
+		isNotes := name == "sql_notes" || name == "note_verbosity"
+		if name == "time_zone" && hasZone || name != "time_zone" && (!isNotes || isAlter && s.Index("KEYS") < 0) {
 			settings = append(settings, name+" = "+c.settings[name])
 		}
 	}

@@ -19,7 +19,7 @@ func newTimeline() *timeline {
 	p := Pulse{Version: "10.11", IsSynced: true, View: 3, Ignores: VoteOff}
 	l := &timeline{round: Round{Time: time.Unix(1e9, 0), Nodes: []string{"a", "b", "c"}, Pulses: map[string]Pulse{"a": p, "b": p, "c": p}}}
 	l.pass(5)
-	l.Compared(l.round.Time)
+	l.Compared(l.Clone())
 	return l
 }
 
@@ -55,6 +55,9 @@ func TestVoteBeginsOnlyInAQuietAndCompleteCluster(t *testing.T) {
 		"donor":            {func(l *timeline) { l.change("c", func(p *Pulse) { p.IsSynced = false }) }, false},
 		"own setting":      {func(l *timeline) { l.change("c", func(p *Pulse) { p.Ignores = 0 }) }, false},
 		"change":           {func(l *timeline) { l.round.IsChanging = true }, false},
+		"alter":            {func(l *timeline) { l.change("c", func(p *Pulse) { p.IsAltering = true }) }, false},
+		"one differs":      {func(l *timeline) { l.round.Differing = 1 }, true},
+		"most differ":      {func(l *timeline) { l.round.Differing = 2 }, false},
 		"two nodes":        {func(l *timeline) { delete(l.round.Pulses, "c"); l.round.Nodes = l.round.Nodes[:2] }, false},
 	} {
 		l := newTimeline()
@@ -77,7 +80,7 @@ func TestComparisonFollowsASeriesOfStatements(t *testing.T) {
 		}
 		if l.pass(1); l.IsComparisonDue() {
 			due = append(due, second)
-			l.Compared(l.round.Time)
+			l.Compared(l.Clone())
 		}
 	}
 	if want := []int{10, 15, 3615}; !reflect.DeepEqual(due, want) {
@@ -85,24 +88,66 @@ func TestComparisonFollowsASeriesOfStatements(t *testing.T) {
 	}
 }
 
+func (l *timeline) origin(differing string) string {
+	origin, hasOwn := l.Origin(l.round.Pulses, "a", strings.Split(differing, ""))
+	return origin + map[bool]string{true: "+"}[hasOwn]
+}
+
 func TestOrigin(t *testing.T) {
-	for name, c := range map[string]struct{ began, again, wrote, want string }{
-		"the holder":            {"abc", "", "a", "a"},
-		"another node":          {"abc", "", "b", "b"},
-		"two writers":           {"abc", "", "ab", ""},
-		"a local statement":     {"c", "", "a", ""},
-		"also a local one":      {"abc", "a", "a", ""},
-		"local on all the same": {"abc", "", "", ""},
+	for name, c := range map[string]struct {
+		began, wrote, differing, want string
+		isVoting, isChanging          bool
+	}{
+		"the holder":              {began: "abc", wrote: "a", want: "a"},
+		"another node":            {began: "abc", wrote: "b", want: "b"},
+		"two writers, no vote":    {began: "abc", wrote: "ab", differing: "b"},
+		"the odd writer":          {began: "abc", wrote: "ab", differing: "b", isVoting: true, want: "b"},
+		"the odd reference":       {began: "abc", wrote: "ab", differing: "bc", isVoting: true, want: "a"},
+		"the odd one is idle":     {began: "abc", wrote: "ab", differing: "c", isVoting: true},
+		"a local statement":       {began: "c", wrote: "a"},
+		"also a local one":        {began: "abcb", wrote: "a"},
+		"local on both others":    {began: "abcbc", wrote: "a"},
+		"also a temporary table":  {began: "abca", wrote: "a", want: "a+"},
+		"local on all the same":   {began: "abc"},
+		"a command has run there": {began: "abc", wrote: "a", isChanging: true},
 	} {
 		l := newTimeline()
-		l.change(c.began+c.again, begin)
-		l.change(c.wrote, replicate)
-		if l.pass(2); l.Origin(l.round.Pulses) != c.want {
-			t.Errorf("%s: %q, want %q", name, l.Origin(l.round.Pulses), c.want)
+		if c.isVoting {
+			l.change("abc", func(p *Pulse) { p.Ignores = VoteOn })
+			l.pass(2)
 		}
-		if delete(l.round.Pulses, "c"); l.Origin(l.round.Pulses) != "" {
+		l.change(c.began, begin)
+		l.change(c.wrote, replicate)
+		l.round.IsChanging = c.isChanging
+		if l.pass(2); l.origin(c.differing) != c.want {
+			t.Errorf("%s: %q, want %q", name, l.origin(c.differing), c.want)
+		}
+		if delete(l.round.Pulses, "c"); l.origin(c.differing) != "" {
 			t.Errorf("%s has an origin, although a node is lost", name)
 		}
+	}
+}
+
+func TestDesyncedNode(t *testing.T) {
+	l := newTimeline()
+	l.change("abc", func(p *Pulse) { p.Ignores = VoteOn })
+	if l.pass(5); l.MustEndVote("a") {
+		t.Error("the vote ends in a healthy cluster")
+	}
+	l.change("c", func(p *Pulse) { p.IsSynced, p.IsDonor = false, true })
+	if l.pass(2); !l.MustEndVote("a") || !reflect.DeepEqual(l.DesyncedWithoutDDL(), []string{"c"}) {
+		t.Errorf("the vote ends: %v, without a wait for %v", l.MustEndVote("a"), l.DesyncedWithoutDDL())
+	}
+	l.change("ab", begin)
+	l.change("a", replicate)
+	if l.pass(9); l.DesyncedWithoutDDL() != nil {
+		t.Error("c need not catch up, although it has DDL in its backlog")
+	}
+	l.Compared(l.Clone())
+	l.pass(9)
+	l.change("c", func(p *Pulse) { p.IsSynced, p.IsDonor = true, false; begin(p) })
+	if l.pass(2); l.origin("c") != "a" {
+		t.Errorf("after c has caught up, the origin is %q, want a", l.origin("c"))
 	}
 }
 
@@ -158,8 +203,8 @@ func TestLatePulsesKeepTheOrigin(t *testing.T) {
 	l.Add(Round{Time: l.round.Time, Pulses: map[string]Pulse{"a": l.round.Pulses["a"]}})
 	l.change("abc", begin)
 	l.change("a", replicate)
-	if l.pass(1); l.Origin(l.round.Pulses) != "a" {
-		t.Errorf("the origin is %q, want a", l.Origin(l.round.Pulses))
+	if l.pass(1); l.origin("") != "a" {
+		t.Errorf("the origin is %q, want a", l.origin(""))
 	}
 }
 

@@ -71,9 +71,9 @@ func FindBallot(log string, members []string) (b Ballot, found bool) {
 // IsDenied reports whether the loser has refused the statement for lack of privileges. Appliers have all privileges, so
 // only the node that has answered the client can.
 func (b Ballot) IsDenied() bool {
-	const database, table, column, privilege, routine, binaryLog = 1044, 1142, 1143, 1227, 1370, 1419
+	const database, table, column, privilege, routine, binaryLog, grant = 1044, 1142, 1143, 1227, 1370, 1419, 1698
 	return slices.ContainsFunc(b.Errors, func(n int) bool {
-		return slices.Contains([]int{database, table, column, privilege, routine, binaryLog}, n)
+		return slices.Contains([]int{database, table, column, privilege, routine, binaryLog, grant}, n)
 	})
 }
 

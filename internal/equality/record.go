@@ -14,7 +14,7 @@ import (
 	"holdfast/internal/sqltext"
 )
 
-// The kinds of objects that need a treatment of their own. Others are database, procedure, function, event and account.
+// The kinds of objects that need a treatment of their own. Others are database, procedure, function, event, account and grant.
 const (
 	Table   = "table"
 	View    = "view"

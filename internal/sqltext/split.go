@@ -49,6 +49,19 @@ func Statements(script string) []string {
 	}
 }
 
+// Cut splits a text after its first semicolon. Unlike [Split], it needs no memory.
+func Cut(text, sqlMode string) (first, rest string) {
+	for at, inCode := 0, false; ; {
+		if at += skipBlanks(text[at:], &inCode); at == len(text) {
+			return text, ""
+		} else if text[at] == ';' {
+			return text[:at+1], text[at+1:]
+		}
+		_, length := scan(text[at:], sqlMode)
+		at += length
+	}
+}
+
 // scan returns the kind and the length of the token at the start of a text.
 func scan(text, sqlMode string) (kind Kind, length int) {
 	switch c := text[0]; {

@@ -30,6 +30,7 @@ type Note struct {
 	Socket    string    `json:"socket"`
 	Listening time.Time `json:"listening"` // the time of the socket, which shows a restart of the server
 	Members   []string  `json:"members"`   // their UUIDs, sorted
+	Begin     int64     `json:"begin"`     // the seqno before the vote
 	IsEnded   bool      `json:"ended"`
 	// Where the vote has ended: the seqno, and the end of the binary log.
 	Seqno  int64  `json:"seqno,omitempty"`
@@ -84,9 +85,15 @@ func EndAtView(ctx context.Context, file string, args []string) error {
 		return err
 	}
 	defer conn.Close()
-	rows, err := conn.Query(ctx, "SET SESSION wsrep_sync_wait = 0", Off, "SHOW GLOBAL STATUS LIKE 'wsrep_last_committed'", "SHOW MASTER STATUS")
-	if len(rows) == 0 {
+	if err := conn.Exec(ctx, "SET SESSION wsrep_sync_wait = 0", Off); err != nil {
 		return err
+	}
+	// The position only explains the vote, so a failover does not wait for a binary log on a stalled disk.
+	ctx, cancel := context.WithTimeout(ctx, 200*time.Millisecond)
+	defer cancel()
+	rows, _ := conn.Query(ctx, "SHOW GLOBAL STATUS LIKE 'wsrep_last_committed'", "SHOW MASTER STATUS")
+	if len(rows) == 0 {
+		return nil
 	}
 	n.Seqno, _ = strconv.ParseInt(rows[0][1], 10, 64) // the server prints numbers
 	if len(rows) > 1 {

@@ -24,10 +24,10 @@ func (s *Session) guardDDL(r *request) error {
 		packet = p.packet
 	}
 	text := string(packet[1:])
-	if !ddl.NeedsGuard(text, func(variable string) bool { return s.state.variables[variable] != "" }) {
+	if !ddl.NeedsGuard(text, s.state.hasLockedTables, func(variable string) bool { return s.state.variables[variable] != "" }) {
 		return nil
 	}
-	guarded, err := ddl.Guard(text, func(query string) ([][]string, error) {
+	guarded, err := ddl.Guard(text, s.state.hasLockedTables, func(query string) ([][]string, error) {
 		result, err := s.execOwn(query)
 		_, isConflict := errors.AsType[*answerError](err)
 		switch e, isAnswer := errors.AsType[*mysql.MyError](err); {

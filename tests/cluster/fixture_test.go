@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -49,6 +50,7 @@ type fixture struct {
 	// singleFailures are the results of measureSingleFailure.
 	singleFailures map[string]time.Duration
 	interruption   interruption // the longest that the running routine case has compared
+	mayDiffer      *atomic.Bool // the running routine case makes the nodes differ on purpose
 }
 
 // newFixture builds the programs for the tests, and finds the packages to install on the nodes. It
@@ -66,7 +68,7 @@ func newFixture(t *testing.T) *fixture {
 	bin := t.TempDir()
 	f := &fixture{
 		chaos: filepath.Join(bin, "chaos"), labctl: filepath.Join(bin, "labctl"), crmbridge: filepath.Join(bin, "crmbridge"), timeout: defaultTimeout,
-		singleFailures: map[string]time.Duration{},
+		singleFailures: map[string]time.Duration{}, mayDiffer: new(atomic.Bool),
 	}
 	build := exec.CommandContext(t.Context(), "go", "build", "-o", bin+"/", "../../chaos", "../lab/labctl", "../../crmbridge")
 	if out, err := build.CombinedOutput(); err != nil {

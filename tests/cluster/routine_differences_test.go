@@ -102,6 +102,7 @@ func (f *fixture) runDifference(t *testing.T, node, script, own, same, other str
 
 func testDifferences(t *testing.T, f *fixture) {
 	checkGuideHasDifferences(t)
+	f.mayDiffer.Store(true)
 	holder, others := f.holder(t)
 	const single, cluster = "--socket=" + singleServer + "/socket", "--socket=/run/mysqld/mysqld.sock"
 	f.changeNode(t, holder, startSingle, "systemctl stop single-server; rm -r "+singleServer)

@@ -132,8 +132,11 @@ func newRoutineFixture(t *testing.T, n int) *fixture {
 // may have left anything.
 func (f *fixture) runCase(t *testing.T, c routineCase) {
 	t.Logf("expected: %s", c.expected)
+	began := time.Now()
+	f.mayDiffer.Store(false)
 	if c.ownCluster {
 		defer func() {
+			f.checkNoDifference(t, began)
 			f.saveLogs(t, c.name)
 			if err := f.replaceLab(context.WithoutCancel(t.Context()), t); err != nil {
 				t.Errorf("create a new cluster for the next case: %v", err)
@@ -147,6 +150,7 @@ func (f *fixture) runCase(t *testing.T, c routineCase) {
 	defer func() {
 		// The context of the test may have ended.
 		ctx := context.WithoutCancel(t.Context())
+		f.checkNoDifference(t, began)
 		f.saveLogs(t, c.name)
 		// If the cluster is healthy, chaos ends before the repair, also after a failure. The repair
 		// interrupts the service, and can delete binary logs that the killed servers need.

@@ -141,6 +141,7 @@ func testHoldfastUpgrade(t *testing.T, f *fixture) {
 	f.replaceByOldCluster(t)
 	f.client = f.startClient(t)
 	defer f.stopClient(t)
+	defer f.sendFailingDDL(t)()
 	packages, nodes := []string{"holdfast-agents", "holdfast-cluster"}, lab.NodeNames()
 	for _, node := range nodes {
 		for _, name := range packages {

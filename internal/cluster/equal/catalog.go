@@ -32,23 +32,38 @@ type entry struct {
 	// IsLocal: correct nodes can differ in this object, if any of them reports so.
 	IsLocal bool `json:"local,omitempty"`
 	HasRows bool `json:"rows,omitempty"`
+	// Core is the digest of a table without its indexes that are not unique. It counts if any node reports IsAltered.
+	Core      string `json:"core,omitempty"`
+	IsAltered bool   `json:"altered,omitempty"`
 }
 
 // file is what the server keeps in the files of one table or view.
 type file struct {
-	stamp   string    // changes with the files; "" if they must be read each time
-	changed time.Time // when a new stamp was found; zero for the first reading of the service
-	entries []entry
-	sources map[equality.Object]source // of the view, or of the triggers
+	stamp    string    // changes with the files; "" if they must be read each time
+	modified time.Time // of the files
+	isStale  bool
+	changed  time.Time // when a new stamp was found; zero for the first reading of the service
+	entries  []entry
+	columns  map[string]column
+	sources  map[equality.Object]source // of the view, or of the triggers
+	former   map[equality.Object]source // the same before the last change of the files; nil if that is unknown
+}
+
+// column is what decides the values of a column.
+type column struct {
+	kind  string
+	since time.Time // zero for the first reading of the service
 }
 
 // catalog has the definitions of a server. It reads a table again only if its files have changed. So it needs no list of
 // what a statement can touch, and opens no table that no DDL has opened.
 type catalog struct {
-	lock     sync.Mutex
-	files    map[sqltext.TableName]file
-	others   []entry
-	replaced map[equality.Object]source // the definition before the present one
+	lock    sync.Mutex
+	files   map[sqltext.TableName]file
+	others  []entry
+	grants  map[equality.Object]grant
+	former  map[equality.Object]grant     // before the last change of each grant
+	changed map[equality.Object]time.Time // when a change was last found
 }
 
 func digest(text string) string {
@@ -66,7 +81,7 @@ func (c *catalog) answer(ctx context.Context, conn *mariadb.Conn, r Request, a *
 	// A foreign key follows its renamed parent without a change of a file. So nothing from the cache counts as a difference.
 	for _, o := range r.Objects {
 		if f, found := c.files[o.TableName()]; found {
-			f.stamp = ""
+			f.isStale = true
 			c.files[o.TableName()] = f
 		}
 	}
@@ -98,16 +113,67 @@ func (c *catalog) entries() []entry {
 	return all
 }
 
-// changedTables returns the tables with replicated rows whose files have changed after a time.
-func (c *catalog) changedTables(after time.Time) (tables []equality.Object) {
+// changedTables returns the tables with replicated rows whose files have changed after a time, with their new columns.
+func (c *catalog) changedTables(after time.Time) map[equality.Object][]string {
 	c.lock.Lock()
 	defer c.lock.Unlock()
+	tables := map[equality.Object][]string{}
 	for _, f := range c.files {
 		if i := slices.IndexFunc(f.entries, func(e entry) bool { return e.HasRows }); i >= 0 && f.changed.After(after) {
-			tables = append(tables, f.entries[i].Object)
+			isOld := func(name string) bool { return !f.columns[name].since.After(after) }
+			tables[f.entries[i].Object] = slices.DeleteFunc(slices.Sorted(maps.Keys(f.columns)), isOld)
 		}
 	}
-	return slices.SortedFunc(slices.Values(tables), equality.Compare)
+	return tables
+}
+
+// changedAfter returns those of some objects whose definition has changed after a time. For rows, that of their table counts.
+func (c *catalog) changedAfter(after time.Time, objects []equality.Object) (changed []entry) {
+	c.lock.Lock()
+	defer c.lock.Unlock()
+	for _, o := range objects {
+		if c.changed[definitionOf(o)].After(after) {
+			changed = append(changed, entry{Object: o})
+		}
+	}
+	return changed
+}
+
+func definitionOf(o equality.Object) equality.Object {
+	if o.Kind == equality.Rows {
+		o.Kind = equality.Table
+	}
+	return o
+}
+
+// noteChanges compares two readings of the same objects.
+func (c *catalog) noteChanges(old, now []entry) {
+	if c.others == nil { // the first reading
+		return
+	}
+	count := map[entry]int{}
+	for _, e := range slices.Concat(old, now) {
+		count[e]++
+	}
+	for e, n := range count {
+		if n == 1 {
+			c.changed[e.Object] = time.Now()
+		}
+	}
+}
+
+// follow takes over the history of the reading before. found is the zero time in the first reading of the service.
+func (f *file) follow(old file, found time.Time) {
+	if f.changed, f.former = old.changed, old.former; !found.IsZero() && (f.stamp != old.stamp || old.entries == nil) {
+		f.changed, f.former = found, map[equality.Object]source{}
+		maps.Copy(f.former, old.sources)
+	}
+	for name, now := range f.columns {
+		if now.since = found; old.columns[name].kind == now.kind {
+			now.since = old.columns[name].since
+		}
+		f.columns[name] = now
+	}
 }
 
 func (c *catalog) refresh(ctx context.Context, conn *mariadb.Conn) error {
@@ -117,53 +183,63 @@ func (c *catalog) refresh(ctx context.Context, conn *mariadb.Conn) error {
 	if err != nil {
 		return err
 	}
-	isFirst := c.others == nil
 	if c.files == nil {
-		c.files, c.replaced = map[sqltext.TableName]file{}, map[equality.Object]source{}
+		c.files, c.changed, c.former = map[sqltext.TableName]file{}, map[equality.Object]time.Time{}, map[equality.Object]grant{}
 	}
+	maps.DeleteFunc(c.changed, func(_ equality.Object, at time.Time) bool { return time.Since(at) > time.Hour })
 	listed := map[sqltext.TableName]bool{}
 	for _, row := range names {
 		name := sqltext.TableName{Database: row[0], Table: row[1]}
 		old := c.files[name]
-		stamp, hasNoTriggers := readStamp(filepath.Join(row[2:]...))
-		if listed[name] = true; stamp != "" && stamp == old.stamp {
+		stamp, modified, hasNoTriggers := readStamp(filepath.Join(row[2:]...))
+		if listed[name] = true; stamp != "" && stamp == old.stamp && !old.isStale {
 			continue
 		}
 		f, err := readFile(ctx, conn, name, hasNoTriggers)
 		if err != nil {
 			return err
 		}
-		if f.stamp, f.changed = stamp, old.changed; !isFirst && (old.stamp != "" || old.entries == nil) {
-			f.changed = time.Now()
-		}
-		for o, now := range f.sources {
-			if before, found := old.sources[o]; !found {
-				delete(c.replaced, o)
-			} else if before != now {
-				c.replaced[o] = before
-			}
-		}
+		f.stamp, f.modified = stamp, modified
+		f.follow(old, map[bool]time.Time{true: time.Now()}[c.others != nil])
+		c.noteChanges(old.entries, f.entries)
 		c.files[name] = f
 	}
-	maps.DeleteFunc(c.files, func(name sqltext.TableName, _ file) bool { return !listed[name] })
-	others, err := readOthers(ctx, conn)
-	if err == nil {
-		c.others = others
+	for name, f := range c.files {
+		if !listed[name] {
+			c.noteChanges(f.entries, nil)
+			delete(c.files, name)
+		}
 	}
-	return err
+	others, grants, err := readOthers(ctx, conn)
+	if err != nil {
+		return err
+	}
+	for _, o := range slices.AppendSeq(slices.Collect(maps.Keys(grants)), maps.Keys(c.grants)) {
+		if c.others != nil && grants[o] != c.grants[o] {
+			c.former[o] = c.grants[o]
+		}
+	}
+	c.noteChanges(c.others, others)
+	c.others, c.grants = others, grants
+	return nil
 }
 
 // readStamp takes the path of a table without a suffix. The server replaces these files with each change.
-func readStamp(path string) (stamp string, hasNoTriggers bool) {
+func readStamp(path string) (stamp string, modified time.Time, hasNoTriggers bool) {
 	for _, suffix := range []string{".frm", ".TRG"} {
 		info, err := os.Stat(path + suffix)
-		if err != nil {
-			return stamp, stamp != ""
+		if hasNoTriggers = err != nil && stamp != ""; err != nil {
+			break
 		}
 		stat := info.Sys().(*syscall.Stat_t)
-		stamp += fmt.Sprint(stat.Ino, stat.Size, stat.Ctim)
+		if stamp += fmt.Sprint(stat.Ino, stat.Size, stat.Ctim); info.ModTime().After(modified) {
+			modified = info.ModTime()
+		}
 	}
-	return stamp, false
+	if info, err := os.Stat(path + ".ibd"); err == nil && stamp != "" { // DISCARD TABLESPACE changes only this file
+		stamp += fmt.Sprint(" ", info.Sys().(*syscall.Stat_t).Ino)
+	}
+	return stamp, modified, hasNoTriggers
 }
 
 // readTriggersOrView takes many times as long as the definition of a table.
@@ -190,27 +266,50 @@ func readFile(ctx context.Context, conn *mariadb.Conn, name sqltext.TableName, h
 	}
 	e := entry{Kind: equality.Table, Database: name.Database, Name: name.Table}
 	isSequence := err == nil && sequenceOption.MatchString(rows[0][1])
-	// Galera does not replicate the rows of other engines, and check reports these tables.
-	if e.IsLocal = err != nil || !strings.Contains(rows[0][1], "\n) ENGINE=InnoDB"); isSequence {
+	isInnoDB := err == nil && strings.Contains(rows[0][1], "\n) ENGINE=InnoDB")
+	if e.IsLocal = err != nil; isSequence {
 		rows, err = conn.Query(ctx, "SHOW CREATE SEQUENCE "+name.Quoted())
 	}
 	const lockWaitTimeout, interrupted = 1205, 1317
-	if n := mariadb.Number(err); err == nil {
-		e.Digest, e.HasRows = digest(definition.WithoutLocalOptions(rows[0][1])), !e.IsLocal && !isSequence
+	if n := mariadb.Number(err); err == nil && isInnoDB {
+		text := definition.WithoutLocalOptions(rows[0][1])
+		e.Digest, e.HasRows = digest(text), !isSequence
+		e.Core, f.columns = readLines(text)
+	} else if err == nil { // Galera does not replicate its rows, and check reports the table. So only its existence counts.
+		e.Digest = otherEngine
 	} else if !conn.IsRefusal(ctx, err) || slices.Contains([]int{lockWaitTimeout, interrupted, mariadb.Deadlock, mariadb.NoSuchTable}, n) {
 		return f, fmt.Errorf("%w: %w", errInterrupted, err)
 	}
 	for i := range f.entries { // the triggers of a table that is not replicated
-		f.entries[i].IsLocal = e.IsLocal
+		f.entries[i].IsLocal = !isInnoDB
 	}
 	f.entries = append(f.entries, e)
 	return f, nil
 }
 
+const otherEngine = "other engine"
+
+// readLines returns [entry.Core] and the columns of a table.
+func readLines(text string) (core string, columns map[string]column) {
+	columns = map[string]column{}
+	for line := range strings.SplitSeq(text, "\n") {
+		if line = strings.TrimSuffix(line, ","); !strings.HasPrefix(line, "  KEY ") {
+			core += line + "\n"
+		}
+		if strings.HasPrefix(line, "  `") {
+			s := sqltext.SplitHead(line, "", 1)
+			kind, _, _ := strings.Cut(s[1].Before, " DEFAULT ")
+			kind, _, _ = strings.Cut(kind, " COMMENT ")
+			columns[s[0].Value()] = column{kind: kind}
+		}
+	}
+	return digest(core), columns
+}
+
 var sequenceOption = regexp.MustCompile(`\n\) ENGINE=\w+[^\n']* SEQUENCE=1`)
 
 // readOthers returns the objects without files of their own.
-func readOthers(ctx context.Context, conn *mariadb.Conn) ([]entry, error) {
+func readOthers(ctx context.Context, conn *mariadb.Conn) ([]entry, map[equality.Object]grant, error) {
 	entries := []entry{}
 	rows, err := conn.Query(ctx, sqltext.Statements(definition.WithoutFilesQuery())...)
 	for _, row := range rows {
@@ -220,15 +319,14 @@ func readOthers(ctx context.Context, conn *mariadb.Conn) ([]entry, error) {
 		rows, err = conn.Query(ctx, sqltext.Statements(definition.AccountsQuery)...)
 	}
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	for name, text := range definition.Accounts(rows) {
 		entries = append(entries, entry{Kind: "account", Name: name, Digest: digest(text)})
 	}
-	rows, err = conn.Query(ctx, "SELECT User, Host, Role, Admin_option FROM mysql.roles_mapping")
-	for _, row := range rows { // CREATE ROLE grants the role to its user, with the ADMIN OPTION
-		name := definition.AccountName(row[2], "") + " of " + definition.AccountName(row[0], row[1])
-		entries = append(entries, entry{Kind: "role", Name: name, Digest: "granted", IsLocal: row[3] == "Y"})
+	grants, err := readGrants(ctx, conn)
+	for o, g := range grants { // CREATE ROLE grants the role to its user, with the ADMIN OPTION
+		entries = append(entries, entry{Object: o, Digest: fmt.Sprint(g.isAdmin), IsLocal: g.isAdmin && !g.isProxy})
 	}
-	return entries, err
+	return entries, grants, err
 }

@@ -46,9 +46,13 @@ func NewCluster(name string, own *Node, say func(string)) Cluster {
 		if own != nil && node == name {
 			return own.Answer(ctx, r), nil
 		}
-		lock, _ := locks.LoadOrStore(node, &sync.Mutex{})
-		lock.(*sync.Mutex).Lock()
-		defer lock.(*sync.Mutex).Unlock()
+		lock, _ := locks.LoadOrStore(node, make(chan struct{}, 1))
+		select {
+		case lock.(chan struct{}) <- struct{}{}:
+			defer func() { <-lock.(chan struct{}) }()
+		case <-ctx.Done():
+			return a, context.Cause(ctx)
+		}
 		ctx, cancel := context.WithTimeout(ctx, requestTime)
 		defer cancel()
 		question, _ := json.Marshal(r) // it has only plain values
@@ -83,8 +87,10 @@ func whyNoRestart() string {
 }
 
 // restart lets the server end in order. The agent first moves the floating IPs away, and starts the server again.
+// The tool bans the node until then, and the lifetime ends that ban if the tool is killed.
 func restart(ctx context.Context, node string) error {
-	_, err := program.Tool("crm_resource", "--restart", "--resource", state.GaleraClone, "--node", node, "--timeout", "24h").Run(ctx)
+	_, err := program.Tool("crm_resource", "--restart", "--resource", state.GaleraClone, "--node", node,
+		"--lifetime", "PT2M", "--timeout", "24h").Run(ctx)
 	return err
 }
 

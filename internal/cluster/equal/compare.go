@@ -27,6 +27,8 @@ type Comparison struct {
 	Cluster
 	Nodes     []string // with the reference
 	Reference string
+	// NewColumns has the columns that DDL has added or changed, by table. Unless it is nil, a repair overwrites only these.
+	NewColumns map[equality.Object][]string
 }
 
 const (
@@ -81,19 +83,21 @@ func (c Comparison) Definitions(ctx context.Context) (Differences, map[string]eq
 }
 
 func (c Comparison) differing(answers map[string]Answer) Differences {
-	digests, isLocal := map[equality.Object]map[string]string{}, map[equality.Object]bool{}
+	digests, isLocal, isAltered := map[equality.Object]map[string]entry{}, map[equality.Object]bool{}, map[equality.Object]bool{}
 	for node, a := range answers {
 		for _, e := range a.Entries {
 			if digests[e.Object] == nil {
-				digests[e.Object] = map[string]string{}
+				digests[e.Object] = map[string]entry{}
 			}
-			digests[e.Object][node], isLocal[e.Object] = e.Digest, isLocal[e.Object] || e.IsLocal
+			digests[e.Object][node], isLocal[e.Object] = e, isLocal[e.Object] || e.IsLocal
+			isAltered[e.Object] = isAltered[e.Object] || e.IsAltered
 		}
 	}
 	found := Differences{}
 	for _, o := range slices.SortedFunc(maps.Keys(digests), equality.Compare) {
 		for _, node := range c.Nodes {
-			if !isLocal[o] && digests[o][node] != digests[o][c.Reference] {
+			own, reference := digests[o][node], digests[o][c.Reference]
+			if !isLocal[o] && own.Digest != reference.Digest && (!isAltered[o] || own.Core != reference.Core) {
 				found[node] = append(found[node], o)
 			}
 		}
@@ -154,8 +158,8 @@ func (c Comparison) Rows(ctx context.Context, o equality.Object, found Differenc
 	return err
 }
 
-// rows also reports whether most of the compared rows differ, as they do after a statement that has computed values.
-func (c Comparison) rows(ctx context.Context, o equality.Object, isSample bool, found Differences) (isMost bool, err error) {
+// rows also reports whether the rows differ in new columns, as they do after a statement that has computed values.
+func (c Comparison) rows(ctx context.Context, o equality.Object, isSample bool, found Differences) (isInNew bool, err error) {
 	o.Kind = equality.Table
 	rows := equality.Object{Kind: equality.Rows, Database: o.Database, Name: o.Name}
 	c.Nodes = slices.DeleteFunc(slices.Clone(c.Nodes), func(node string) bool {
@@ -166,26 +170,26 @@ func (c Comparison) rows(ctx context.Context, o equality.Object, isSample bool, 
 	}
 	err = c.walk(ctx, o, isSample, func(_ keyRange, byNode map[string]rowDifference) (bool, error) {
 		for node, d := range byNode {
-			if isMost = isMost || d.isMost; !slices.Contains(found[node], rows) {
+			if isInNew = isInNew || d.isInNew; !slices.Contains(found[node], rows) {
 				found[node] = append(found[node], rows)
 			}
 		}
 		return slices.ContainsFunc(c.Nodes, func(node string) bool { return node != c.Reference && !slices.Contains(found[node], rows) }), nil
 	})
-	return isMost, err
+	return isInNew, err
 }
 
 // rowDifference is how a node differs in some rows.
 type rowDifference struct {
 	// isInKeys: a row is missing or has another unique value, so a replicated statement could fail on the node.
-	isInKeys bool
-	isMost   bool // the node has other values instead of more than half of the rows of the reference
+	isInKeys         bool
+	isInNew, isInOld bool // the columns in [Comparison.NewColumns], and the others
 }
 
 // walk calls visit with each small chunk in which nodes differ, until it returns false.
 func (c Comparison) walk(ctx context.Context, o equality.Object, isSample bool, visit func(keyRange, map[string]rowDifference) (bool, error)) error {
 	request := func(do string, r keyRange, n int64) Request {
-		return Request{Do: do, Objects: []equality.Object{o}, Range: r, Number: n}
+		return Request{Do: do, Objects: []equality.Object{o}, Range: r, Number: n, Columns: c.NewColumns[o]}
 	}
 	var chunks func(all keyRange, size int64) (bool, error)
 	chunks = func(all keyRange, size int64) (goesOn bool, err error) {
@@ -260,15 +264,14 @@ func (c Comparison) compareEach(ctx context.Context, r Request) (map[string]rowD
 			return later[s.node].Values[s.key] != first[s.node].Values[s.key] || later[c.Reference].Values[s.key] != reference[s.key]
 		})
 	}
-	byNode, counts := map[string]rowDifference{}, map[string]int{}
+	byNode := map[string]rowDifference{}
 	for s := range suspects {
-		own, _, _ := strings.Cut(first[s.node].Values[s.key], " ")
-		other, _, _ := strings.Cut(reference[s.key], " ")
-		if other != "" {
-			counts[s.node]++
+		own, other, d := strings.Fields(first[s.node].Values[s.key]), strings.Fields(reference[s.key]), byNode[s.node]
+		if len(own) != 3 || len(other) != 3 { // a row is missing, or has another key
+			byNode[s.node] = rowDifference{true, d.isInNew || first[c.Reference].IsNew, true}
+			continue
 		}
-		isMost := 2*counts[s.node] > len(reference) && 2*len(first[s.node].Values) > len(reference)
-		byNode[s.node] = rowDifference{isInKeys: byNode[s.node].isInKeys || own != other, isMost: isMost}
+		byNode[s.node] = rowDifference{d.isInKeys || own[0] != other[0], d.isInNew || own[1] != other[1], d.isInOld || own[2] != other[2]}
 	}
 	return byNode, nil
 }
@@ -284,7 +287,8 @@ func (c Comparison) compareWhole(ctx context.Context, r Request) (map[string]row
 		byNode := map[string]rowDifference{}
 		for node, a := range answers {
 			if !slices.Equal(a.Sums, answers[c.Reference].Sums) {
-				byNode[node] = rowDifference{isInKeys: true, isMost: a.Sums[0] == answers[c.Reference].Sums[0]}
+				reference := answers[c.Reference].Sums
+				byNode[node] = rowDifference{isInKeys: true, isInNew: a.Sums[0] == reference[0] && a.Sums[2] != reference[2]}
 			}
 		}
 		if stable++; !maps.EqualFunc(last, answers, func(a, b Answer) bool { return slices.Equal(a.Sums, b.Sums) }) {

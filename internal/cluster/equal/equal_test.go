@@ -1,9 +1,13 @@
+//go:build mariadb
+
 package equal
 
 import (
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"os"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -36,9 +40,13 @@ func TestCluster(t *testing.T) {
 	}
 }
 
+func (s *servers) comparison(reference string) Comparison {
+	return Comparison{Cluster: s.Cluster, Nodes: s.names, Reference: reference}
+}
+
 func (s *servers) checkDifferences(reference string, want ...string) Result {
 	s.Helper()
-	r, err := Comparison{s.Cluster, s.names, reference}.All(s.Context(), nil)
+	r, err := s.comparison(reference).All(s.Context(), nil)
 	if err != nil || !slices.Equal(r.Lines(), want) || r.NotCompared != nil {
 		s.Fatalf("found %q, not compared %v, %v; want %q", r.Lines(), r.NotCompared, err, want)
 	}
@@ -78,7 +86,7 @@ func testNoFalseAlarm(s *servers) {
 		"/*!50003 CREATE*/ /*!50003 FUNCTION f() RETURNS INT RETURN 1 */"); err != nil {
 		s.Fatal(err)
 	}
-	s.sql("db3", "SET wsrep_on = 0", "CREATE TABLE here (v INT) ENGINE=MyISAM")
+	s.sql("db3", "CREATE TABLE here (v INT) ENGINE=MyISAM", "INSERT INTO here VALUES (1)")
 	s.checkDifferences("db1")
 
 	// The files of the child stay as they are, and only db3 reads them anew.
@@ -91,6 +99,12 @@ func testNoFalseAlarm(s *servers) {
 }
 
 func testCompareAndRepair(s *servers) {
+	s.altered.Store("t")
+	s.sql("db2", local, "ALTER TABLE child ADD KEY (id)", "ALTER TABLE t ADD KEY (changed)")
+	s.checkDifferences("db1", "db2 differs from db1 in the table app.child")
+	s.sql("db2", local, "ALTER TABLE child DROP KEY id", "ALTER TABLE t DROP KEY changed")
+	s.altered.Store("")
+
 	s.sql("db2", local, "UPDATE t SET n = 7 WHERE id = 20500", "UPDATE odd SET v = 1 ORDER BY e DESC, s DESC LIMIT 1", "DROP TRIGGER dumped")
 	s.sql("db3", local, "CREATE VIEW extra AS SELECT 1", "ALTER TABLE versions ALTER v SET DEFAULT 3")
 	defer s.write("db1", func(r *rand.Rand) string { return fmt.Sprint("UPDATE t SET n = n + 1 WHERE id = ", 20001+r.IntN(400)) })()
@@ -99,7 +113,7 @@ func testCompareAndRepair(s *servers) {
 		"db3 differs from db1 in the view app.extra", "db3 differs from db1 in the table app.versions")
 	const state = "SELECT n, changed, (SELECT COUNT(*) FROM child), (SELECT SUM(v) FROM odd) FROM t WHERE id = 20500"
 	want := s.sql("db1", state)
-	if err := (Comparison{s.Cluster, s.names, "db1"}).Repair(s.Context(), &r); err != nil || len(r.Differences) > 0 {
+	if err := s.comparison("db1").Repair(s.Context(), &r); err != nil || len(r.Differences) > 0 {
 		s.Fatalf("after the repair: %q, %v", r.Lines(), err)
 	}
 	s.awaitOn(state, want)
@@ -111,7 +125,7 @@ func testCompareAndRepair(s *servers) {
 		"db3 differs from db1 in the account 'app'@'%'", "db3 differs from db1 in the rows of app.keyless", "db3 differs from db1 in the rows of app.odd",
 	}
 	r = s.checkDifferences("db1", lines...)
-	if err := (Comparison{s.Cluster, s.names, "db1"}).Repair(s.Context(), &r); err == nil || s.attribute("db3", "galera-inconsistent") == "" {
+	if err := s.comparison("db1").Repair(s.Context(), &r); err == nil || s.attribute("db3", "galera-inconsistent") == "" {
 		s.Fatalf("no state transfer has begun: %v", err)
 	}
 	if got := equality.ParseRecord(s.attribute("db3", nodestate.Differs)); got.Count != 3 || s.attribute("db2", nodestate.Differs) != "" {
@@ -132,19 +146,53 @@ func testService(s *servers) {
 	s.sql("db1", "DELETE FROM t WHERE id > 1500")
 	s.settle("db1")
 
-	// The node that has answered is right, also if it is not the holder.
+	// The node that has answered is right, also if it is not the holder. A temporary table does not hide it.
 	const values = "SELECT SUM(CRC32(CONCAT(id, token, UNIX_TIMESTAMP(due), changed))) FROM t"
-	s.awaitOn(values, s.sql("db2", "SET time_zone = '+05:00'", "ALTER TABLE t ADD token UUID DEFAULT UUID(), ADD due TIMESTAMP DEFAULT '2030-01-01'",
+	s.awaitOn(values, s.sql("db2", "CREATE TEMPORARY TABLE scratch (v INT)", "DROP TABLE scratch", "SET time_zone = '+05:00'",
+		"ALTER TABLE t ADD token UUID DEFAULT UUID(), ADD due TIMESTAMP DEFAULT '2030-01-01'",
 		"SET time_zone = DEFAULT", values))
 	s.await("the records are gone", func() bool { return s.attribute("db1", nodestate.Differs)+s.attribute("db3", nodestate.Differs) == "" })
 	s.checkDifferences("db1")
 	s.settle("db1")
+
+	// The session's zone is replicated with an event.
+	const event = "SELECT time_zone, starts FROM mysql.event WHERE name = 'daily'"
+	s.awaitOn(event, s.sql("db1", "SET time_zone = '+05:00'", "CREATE EVENT daily ON SCHEDULE EVERY 1 DAY DO DO 1", event))
+	s.await("the records are gone", func() bool { return s.attribute("db2", nodestate.Differs)+s.attribute("db3", nodestate.Differs) == "" })
+	s.settle("db1")
+
+	// An old difference in the rows stays, also after an ALTER TABLE. A table without its file is reported.
+	s.sql("db1", "CREATE TABLE old (id INT PRIMARY KEY, v INT)", "INSERT INTO old VALUES (1, 1)", "CREATE TABLE file SELECT * FROM old")
+	s.settle("db1")
+	s.sql("db2", local, "UPDATE old SET v = 2")
+	s.sql("db1", "ALTER TABLE old ADD w INT", "ALTER TABLE file DISCARD TABLESPACE")
+	s.await("the rows are recorded", func() bool { return strings.Contains(s.attribute("db2", nodestate.Differs), `"count":2`) })
+	s.settle("db1")
+	s.awaitOn("SELECT v FROM old", "2", "db2")
+	s.sql("db1", "DROP TABLE old, file")
+	s.await("the records are gone", func() bool { return s.attribute("db2", nodestate.Differs)+s.attribute("db3", nodestate.Differs) == "" })
+
+	// The vote is off for a job of alter, and while a node is locked.
+	s.awaitOn(ignores, "3")
+	s.altered.Store("t")
+	s.awaitOn(ignores, "7")
+	s.altered.Store("")
+	s.awaitOn(ignores, "3")
+	locked, err := mariadb.Login{Socket: s.nodes["db3"].Socket(), User: "root"}.Connect(s.Context())
+	if err != nil || locked.Exec(s.Context(), "FLUSH TABLES WITH READ LOCK") != nil {
+		s.Fatal("db3 is not locked", err)
+	}
+	s.sql("db1", "UPDATE t SET n = n + 1 WHERE id = 9")
+	s.awaitOn(ignores, "7", "db1", "db2")
+	locked.Close()
+	s.awaitOn(ignores, "3")
 
 	// A change on one node has no origin, and stays.
 	s.sql("db1", local, "CREATE VIEW mine AS SELECT 1")
 	s.await("the difference is recorded", func() bool { return strings.Contains(s.attribute("db3", nodestate.Differs), `"mine"`) })
 	s.settle("db1")
 	s.awaitOn("SHOW TABLES LIKE 'mine'", "", "db2", "db3")
+	s.awaitOn(ignores, "7") // the majority would expel db1 for the next statement on this view
 	s.sql("db1", local, "DROP VIEW mine")
 	s.await("the record is gone", func() bool { return s.attribute("db3", nodestate.Differs) == "" })
 
@@ -173,4 +221,72 @@ func testService(s *servers) {
 		s.Fatal(err)
 	}
 	s.awaitOn(triggers, before, "db2", "db3")
+}
+
+// TestRefusals has a cluster for each statement, because it costs a node.
+func TestRefusals(t *testing.T) {
+	const trigger = "CREATE OR REPLACE DEFINER=root@localhost TRIGGER %s BEFORE INSERT ON t FOR EACH ROW SET @a = 1"
+	const state = "SELECT TRIGGER_NAME, ACTION_STATEMENT FROM information_schema.TRIGGERS WHERE TRIGGER_SCHEMA = 'app'" +
+		" UNION SELECT User, Role FROM mysql.roles_mapping WHERE User = 'app' UNION SELECT User, Proxied_user FROM mysql.proxies_priv"
+	keys := t.TempDir() + "/keys"
+	if err := os.WriteFile(keys, []byte("1;"+strings.Repeat("a7", 32)), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	encrypted := []string{"--plugin-load-add=file_key_management", "--file-key-management-filename=" + keys, "--encrypt-binlog"}
+	for name, c := range map[string]struct {
+		statement, notice string
+		options           []string
+	}{
+		"encrypted logs": {fmt.Sprintf(trigger, "refused"), `TRIGGER refused .* has dropped the trigger app.refused`, encrypted},
+		"no logs":        {fmt.Sprintf(trigger, "refused"), `on DDL.* has dropped the trigger app.refused`, []string{"--skip-log-bin"}},
+		"the same text":  {fmt.Sprintf(trigger, "audit"), `TRIGGER audit .* other nodes$`, nil},
+		"a role":         {"GRANT boss TO app", `has undone the change of the grant`, nil},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := startServers(t, c.options...)
+			s.sql("db1", "CREATE TABLE t (id INT PRIMARY KEY)", "CREATE TABLE u (id SERIAL)", fmt.Sprintf(trigger, "audit"),
+				"CREATE USER keeper", "CREATE ROLE boss WITH ADMIN keeper")
+			s.serve()
+			s.awaitOn(ignores, "3")
+			before := s.sql("db2", state)
+			s.sql("db1", "CREATE VIEW v AS SELECT 1") // it must stay
+			if _, err := s.try("db1", "app", c.statement); err == nil {
+				t.Fatal("db1 has accepted the statement")
+			}
+			s.await("the notice is there", func() bool { return s.attribute("db1", nodestate.Outvoted) != "" })
+			if notice := s.attribute("db1", nodestate.Outvoted); !regexp.MustCompile(c.notice).MatchString(notice) {
+				t.Fatalf("the notice is %q", notice)
+			}
+			s.awaitOn(state, before, "db2", "db3")
+			s.awaitOn("SHOW TABLES LIKE 'v'", "v", "db2", "db3")
+		})
+	}
+}
+
+// TestMajorityIsWrong has the usual case: both appliers have made the same mistake.
+func TestMajorityIsWrong(t *testing.T) {
+	s := startServers(t, "--wsrep-mode=STRICT_REPLICATION")
+	s.serve()
+	s.awaitOn(ignores, "3")
+	s.sql("db1", "CREATE TABLE stray (id INT PRIMARY KEY) ENGINE=MyISAM SELECT 7 AS id")
+	s.awaitOn("SELECT id, ENGINE FROM stray, information_schema.TABLES WHERE TABLE_NAME = 'stray'", "7 InnoDB")
+	s.awaitOn(ignores, "3")
+	s.settle("db1")
+
+	// The view would fail on the majority, so the vote ends first.
+	s.sql("db1", local, "CREATE TABLE mine (id INT PRIMARY KEY)", "CREATE VIEW v AS SELECT * FROM mine")
+	view := []equality.Object{{Kind: equality.View, Database: "app", Name: "v"}}
+	if left, err := s.comparison("db1").RepairWithStatements(s.Context(), nil, view); err != nil || len(left["db2"]) != 2 {
+		t.Fatalf("%v is left; %v", left, err)
+	}
+	s.awaitOn("SHOW STATUS LIKE 'wsrep_cluster_size'", "wsrep_cluster_size 3")
+
+	// The other two are alike, and still differ from the node that is lost.
+	s.await("the difference is recorded", func() bool { return s.attribute("db3", nodestate.Differs) != "" })
+	s.stop("db1")
+	s.await("db2 leads", func() bool { return s.services["db2"].past().Last.Holder == "db2" })
+	s.settle("db2")
+	if records, _ := s.Records(s.Context()); records["db2"].From != "db1" || records["db3"].From != "db1" {
+		t.Errorf("the records are %v", records)
+	}
 }

@@ -6,48 +6,80 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"os"
 	"slices"
+	"sync/atomic"
 	"time"
 
+	"holdfast/internal/atomicfile"
 	"holdfast/internal/equality"
 )
 
-// leader begins the vote, compares and repairs.
+// leader switches the vote, compares and repairs.
 type leader struct {
 	*Service
 	nextVote, nextComparison time.Time
 	sampled                  time.Time // the tables that have changed after this time need a sample
 	view                     int64     // in which the rows of the records were last compared
 	rechecked                time.Time
+	comparedView             int64 // in which all nodes were last compared
+	announced                bool  // ComparedFile exists
+	duty                     duty
+	isRestarting             atomic.Bool
 }
 
 func (l *leader) step(ctx context.Context) error {
 	h := l.past()
 	nodes := h.Last.Comparable(l.Name)
-	if h.Last.Holder != l.Name || len(nodes) < 2 {
+	isLeading := h.Last.Holder == l.Name && len(nodes) >= 2
+	if l.announced && (!isLeading || h.Last.IsChanging) {
+		l.announced = os.Remove(l.ComparedFile) != nil
+	}
+	if h.Last.Holder != l.Name { // clients may write to a node that differs, and then no node is right
+		l.duty, l.comparedView = duty{}, 0
+	}
+	if !isLeading {
 		l.sampled = time.Now().Add(-retryPause) // the holder may be lost before it has compared
 		return nil
 	}
-	if h.CanBeginVote(l.Name) && time.Now().After(l.nextVote) {
-		err := l.beginVote(ctx, nodes)
-		if l.nextVote = time.Now().Add(mixedRounds * time.Second); err == nil {
-			l.Say("the vote on DDL is on")
-			return nil
-		} else if !isPassing(err) {
-			l.nextVote = time.Now().Add(retryPause)
-		}
-		return fmt.Errorf("begin the vote on DDL: %w", err)
+	if hasSwitched, err := l.switchVote(ctx, h, nodes); hasSwitched || err != nil {
+		return err
 	}
-	if !h.IsComparisonDue() || time.Now().Before(l.nextComparison) {
+	if time.Now().Before(l.nextComparison) {
 		return nil
+	} else if !h.IsComparisonDue() {
+		return l.repairLate(ctx, h)
 	}
-	if err := l.compare(ctx, h, nodes); err != nil {
-		if !isPassing(err) {
-			l.nextComparison = time.Now().Add(retryPause / 6)
-		}
-		return fmt.Errorf("compare the nodes: %w", err)
+	began := time.Now()
+	err := l.compare(ctx, h, nodes)
+	// Comparisons take a small part of the time, also if DDL never ends.
+	if l.nextComparison = time.Now().Add(min(5*time.Since(began), 10*time.Second)); err == nil {
+		return nil
+	} else if !isPassing(err) {
+		l.nextComparison = time.Now().Add(retryPause / 6)
 	}
-	return nil
+	return fmt.Errorf("compare the nodes: %w", err)
+}
+
+// switchVote begins the vote only after a comparison, because a majority that differs would expel the node that is right.
+func (l *leader) switchVote(ctx context.Context, h *equality.History, nodes []string) (hasSwitched bool, err error) {
+	state := "on"
+	switch {
+	case time.Now().Before(l.nextVote):
+		return false, nil
+	case h.MustEndVote(l.Name):
+		state, err = "off", l.endVote(ctx, h.Last.Nodes, h.DesyncedWithoutDDL())
+	case h.CanBeginVote(l.Name) && l.comparedView == h.Last.Pulses[l.Name].View && !h.IsComparisonDue():
+		err = l.beginVote(ctx, nodes)
+	default:
+		return false, nil
+	}
+	if l.nextVote = time.Now().Add(mixedRounds * time.Second); err == nil {
+		return true, nil
+	} else if !isPassing(err) {
+		l.nextVote = time.Now().Add(retryPause)
+	}
+	return false, fmt.Errorf("switch the vote on DDL %s: %w", state, err)
 }
 
 func (l *leader) compare(ctx context.Context, h *equality.History, nodes []string) error {
@@ -60,50 +92,57 @@ func (l *leader) compare(ctx context.Context, h *equality.History, nodes []strin
 	if err != nil {
 		return err
 	}
-	c, began := Comparison{l.Cluster, nodes, equality.Reference(l.Name, nodes, records)}, time.Now()
+	c := Comparison{Cluster: l.Cluster, Nodes: nodes, Reference: equality.Reference(l.Name, nodes, records)}
+	isAll := len(nodes) == len(h.Last.Nodes)
+	if records[c.Reference].Count > 0 && !isAll { // these nodes may be alike, but the one that is right is missing
+		l.conclude(h)
+		return nil
+	}
 	f, err := l.find(ctx, c, records, h)
 	if err != nil {
 		return err
 	}
-	found, origin := f.found, h.Origin(f.pulses)
-	if len(found) > 0 && len(records) == 0 && origin != "" && origin != c.Reference { // the node that has answered the client is right
-		c.Reference = origin
-		if found, _, err = c.Recheck(ctx, found.Objects()); err != nil {
-			return err
-		}
-	}
-	if err := c.Record(ctx, nodes, c.Reference, found); err != nil {
+	if c.Reference, err = l.explain(ctx, c, records, &f, h); err != nil {
 		return err
 	}
+	if err := c.Record(ctx, nodes, c.Reference, f.found); err != nil {
+		return err
+	}
+	l.conclude(h)
+	if l.sampled = f.sampled; isAll {
+		l.comparedView = f.pulses[l.Name].View
+	}
+	if len(f.found) > 0 { // the pulses do not have the records yet
+		l.nextVote = time.Now().Add(mixedRounds * time.Second)
+	}
+	if err := l.repair(ctx, c, f.found); err != nil {
+		return err
+	}
+	l.announced = true
+	return atomicfile.ReplaceWithoutSync(l.ComparedFile, fmt.Append(nil, f.pulses[l.Name].Statements), 0o644)
+}
+
+func (l *leader) conclude(h *equality.History) {
 	l.lock.Lock()
-	l.history.Compared(h.Last.Time)
-	l.lock.Unlock()
-	// Comparisons take a small part of the time, also if DDL never ends.
-	l.sampled, l.nextComparison = f.sampled, time.Now().Add(min(5*time.Since(began), 10*time.Second))
-	// Nothing says who is right about an older difference, and a repair must not overwrite it.
-	if len(found) == 0 || origin != c.Reference {
-		return nil
-	}
-	fresh := slices.DeleteFunc(found.Objects(), func(o equality.Object) bool {
-		return o.Kind == equality.Rows && !slices.Contains(f.computed, o) || slices.ContainsFunc(slices.Collect(maps.Values(records)), func(r equality.Record) bool {
-			return slices.Contains(r.Objects, o) || r.Count > len(r.Objects)
-		})
-	})
-	if len(fresh) == 0 {
-		return nil
-	}
-	if found, err = c.RepairWithStatements(ctx, found, fresh); err != nil {
-		return err
-	}
-	return c.Record(ctx, nodes, c.Reference, found)
+	defer l.lock.Unlock()
+	l.history.Compared(h)
 }
 
 // finding is the result of one comparison.
 type finding struct {
 	found    Differences
 	pulses   map[string]equality.Pulse
-	computed []equality.Object // the rows that differ as they do after a statement that has computed values
+	computed []equality.Object            // the tables whose rows differ in new columns
+	changed  map[equality.Object][]string // all tables that have changed, with their new columns
 	sampled  time.Time
+}
+
+// withoutRecorded returns the objects that no record has, or may have.
+func withoutRecorded(objects []equality.Object, records map[string]equality.Record) []equality.Object {
+	for _, r := range records {
+		objects = slices.DeleteFunc(objects, func(o equality.Object) bool { return slices.Contains(r.Objects, o) || r.Count > len(r.Objects) })
+	}
+	return objects
 }
 
 // find compares the definitions, and samples of the tables that may have been altered.
@@ -111,10 +150,12 @@ func (l *leader) find(ctx context.Context, c Comparison, records map[string]equa
 	if f.found, f.pulses, err = c.Definitions(ctx); err != nil {
 		return f, err
 	}
-	if hasChanged, err := c.takeBackRefused(ctx, f.found); err != nil || hasChanged {
+	if hasChanged, err := c.takeBackRefused(ctx, withoutRecorded(f.found.Objects(), records)); err != nil || hasChanged {
 		return f, cmp.Or(err, errInterrupted)
 	}
-	changed := l.Node.catalog.changedTables(l.sampled)
+	f.changed = l.Node.catalog.changedTables(l.sampled)
+	c.NewColumns = f.changed
+	changed := slices.SortedFunc(maps.Keys(f.changed), equality.Compare)
 	var suspects []equality.Object
 	if f.sampled = time.Now(); h.MayHaveAltered(l.Name, f.pulses[l.Name]) {
 		if suspects, err = c.suspectSamples(ctx, changed); err != nil {
@@ -122,19 +163,21 @@ func (l *leader) find(ctx context.Context, c Comparison, records map[string]equa
 		}
 	}
 	for _, o := range suspects {
-		isMost, err := c.rows(ctx, o, true, f.found)
-		if o.Kind = equality.Rows; isMost {
+		if isInNew, err := c.rows(ctx, o, true, f.found); isInNew {
 			f.computed = append(f.computed, o)
 		} else if err != nil && !errors.Is(err, ErrChanging) {
 			return f, err
 		}
 	}
-	return f, l.addKnownRows(ctx, c, records, f, changed)
+	c.NewColumns = nil
+	return f, l.addKnownRows(ctx, c, records, f, changed, len(c.Nodes) == len(h.Last.Nodes))
 }
 
-// addKnownRows adds the rows in the records. They can be many, so it compares them again only after a join, after a change of
-// their table, and after an hour.
-func (l *leader) addKnownRows(ctx context.Context, c Comparison, records map[string]equality.Record, f finding, changed []equality.Object) error {
+// addKnownRows adds the rows in the records. They can be many, so it compares them again only after a change of
+// their table, and if all nodes are there: after a join, and after an hour.
+func (l *leader) addKnownRows(ctx context.Context, c Comparison, records map[string]equality.Record, f finding, changed []equality.Object,
+	isAll bool,
+) error {
 	known, found, view := Differences{}, f.found, f.pulses[l.Name].View
 	for node, r := range records {
 		known[node] = slices.DeleteFunc(slices.Clone(r.Objects), func(o equality.Object) bool { return o.Kind != equality.Rows })
@@ -143,7 +186,7 @@ func (l *leader) addKnownRows(ctx context.Context, c Comparison, records map[str
 		return nil
 	}
 	tables, err := c.Tables(ctx)
-	isDue := view != l.view || time.Since(l.rechecked) > time.Hour
+	isDue := isAll && (view != l.view || time.Since(l.rechecked) > time.Hour)
 	for _, o := range known.Objects() {
 		table := equality.Object{Kind: equality.Table, Database: o.Database, Name: o.Name}
 		if err != nil || !slices.Contains(tables, table) {

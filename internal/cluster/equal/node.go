@@ -15,6 +15,7 @@ import (
 
 	"holdfast/internal/equality"
 	"holdfast/internal/mariadb"
+	"holdfast/internal/sqltext"
 )
 
 // Request is a question or an order for one node. Nodes of different releases read it, so fields are only added.
@@ -37,6 +38,8 @@ type Answer struct {
 	Values  map[string]string `json:"values,omitempty"`
 	Key     []string          `json:"key,omitempty"`
 	Is      bool              `json:"is,omitempty"`
+	At      time.Time         `json:"at,omitzero"`   // when the server has switched the vote
+	IsNew   bool              `json:"new,omitempty"` // the primary key has one of the request's columns
 }
 
 // Node does the part of one node on its own server.
@@ -45,9 +48,20 @@ type Node struct {
 	NoteFile      string                                    // see [vote.File]
 	NotifyCommand string                                    // what wsrep_notify_cmd must be, so that the vote ends in time
 	ReadLog       func(ctx context.Context) (string, error) // the last lines of the server's log
+	// Altering returns the tables that a job changes on one node after another. While any node has one, the vote is off, and
+	// the indexes of that table that are not unique do not count. It may be nil, and must not wait.
+	Altering func() []sqltext.TableName
 
 	noteLock sync.Mutex
 	catalog  catalog
+}
+
+// AlteredTables returns the result of Altering.
+func (n *Node) AlteredTables() []sqltext.TableName {
+	if n.Altering == nil {
+		return nil
+	}
+	return n.Altering()
 }
 
 // requestTime ends the session of a request whose server hangs.
@@ -62,6 +76,8 @@ func (n *Node) Answer(ctx context.Context, r Request) Answer {
 	switch r.Do {
 	case "outvoted": // the server is down
 		a.Is, err = n.hasLostVote(ctx, r.Number)
+	case "changed":
+		a.Entries = n.catalog.changedAfter(r.At, r.Objects)
 	case "refused":
 		var log string
 		log, err = n.ReadLog(ctx)
@@ -79,6 +95,8 @@ func (n *Node) do(ctx context.Context, conn *mariadb.Conn, r Request, a *Answer)
 	switch r.Do { // these must not wait for a server that lags
 	case "end vote":
 		return n.endVote(ctx, conn)
+	case "end vote at":
+		return n.switchVote(ctx, conn, r, a, equality.VoteOff)
 	case "setting":
 		a.Pulse, err = readPulse(ctx, conn)
 		return err
@@ -90,9 +108,16 @@ func (n *Node) do(ctx context.Context, conn *mariadb.Conn, r Request, a *Answer)
 	case "prepare vote":
 		err = n.prepareVote(ctx, conn, int(r.Number))
 	case "begin vote":
-		return n.beginVote(ctx, conn, r.At, r.Number)
+		return n.switchVote(ctx, conn, r, a, equality.VoteOn)
 	case "summary", "list", "reread":
 		err = n.catalog.answer(ctx, conn, r, a)
+		altered := n.AlteredTables()
+		for i, e := range a.Entries {
+			a.Entries[i].IsAltered = e.Kind == equality.Table && slices.Contains(altered, e.TableName())
+		}
+	case "replicate":
+		a.Is, err = n.replicateTable(ctx, conn, r.Objects)
+		return err
 	case "samples":
 		a.Sums, err = readSamples(ctx, conn, r.Objects)
 		return err
@@ -144,7 +169,7 @@ func catchUp(ctx context.Context, conn *mariadb.Conn) error {
 // The parts of a query for [NewPulse]: a condition for SHOW GLOBAL STATUS, and a SELECT of names and values.
 const (
 	PulseStatus = `Variable_name IN ('wsrep_cluster_status', 'wsrep_local_state_comment', 'wsrep_cluster_conf_id', 'wsrep_replicated')
- OR Variable_name RLIKE '^Com_(create|alter|drop|rename|grant|revoke|truncate|optimize)' AND Variable_name NOT LIKE '%temporary%'`
+ OR ` + equality.StatementCounters
 	PulseVariables = `SELECT 'version', @@version UNION ALL SELECT 'wsrep_ignore_apply_errors', @@GLOBAL.wsrep_ignore_apply_errors`
 )
 

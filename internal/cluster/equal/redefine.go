@@ -5,11 +5,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"hash/crc32"
+	"regexp"
 	"slices"
 	"strings"
 
 	"holdfast/internal/equality"
 	"holdfast/internal/mariadb"
+	"holdfast/internal/rowsum"
 	"holdfast/internal/sqltext"
 )
 
@@ -91,34 +94,21 @@ func (f file) createAgain(ctx context.Context, conn *mariadb.Conn, first equalit
 	return nil
 }
 
-// takeBack restores the definition that the last statement has replaced, or drops the object. It returns which it has done.
-func (c *catalog) takeBack(ctx context.Context, conn *mariadb.Conn, o equality.Object, canReplace bool) (string, error) {
-	c.lock.Lock()
-	defer c.lock.Unlock()
-	if canReplace {
-		if err := c.refresh(ctx, conn); err != nil {
-			return "", err
-		}
-		if before, found := c.replaced[o]; found {
-			return "restored", before.create(ctx, conn, o)
-		}
-	}
-	return "dropped", drop(ctx, conn, o)
-}
-
-// answerDefaults returns the default of each column of a table. It first gives all nodes those of the columns in the request.
+// answerDefaults returns the type and the default of each column of a table, in two lines.
+// It first gives all nodes those of the columns in the request.
 func answerDefaults(ctx context.Context, conn *mariadb.Conn, r Request) (map[string]string, error) {
 	if len(r.Objects) != 1 {
 		return nil, errNoTable
 	}
 	table := r.Objects[0].TableName()
-	defaults, err := conn.Values(ctx, fmt.Sprintf("SELECT COLUMN_NAME, COLUMN_DEFAULT FROM information_schema.COLUMNS"+
-		" WHERE TABLE_SCHEMA = %s AND TABLE_NAME = %s", sqltext.QuoteText(table.Database), sqltext.QuoteText(table.Table)))
+	defaults, err := conn.Values(ctx, fmt.Sprintf("SELECT COLUMN_NAME, CONCAT(MD5(CONCAT_WS(' ', COLUMN_TYPE, COLLATION_NAME)), '\n',"+
+		" IFNULL(COLUMN_DEFAULT, '')) FROM information_schema.COLUMNS WHERE TABLE_SCHEMA = %s AND TABLE_NAME = %s",
+		sqltext.QuoteText(table.Database), sqltext.QuoteText(table.Table)))
 	var changes []string
 	for _, column := range r.Columns {
-		change := "SET DEFAULT " + defaults[column]
-		if defaults[column] == "" {
-			change = "DROP DEFAULT"
+		change := "DROP DEFAULT"
+		if _, value, _ := strings.Cut(defaults[column], "\n"); value != "" {
+			change = "SET DEFAULT " + value
 		}
 		changes = append(changes, "ALTER COLUMN "+sqltext.QuoteName(column)+" "+change)
 	}
@@ -128,4 +118,44 @@ func answerDefaults(ctx context.Context, conn *mariadb.Conn, r Request) (map[str
 	// The other nodes get only the settings in the text.
 	return defaults, conn.Exec(ctx, "SET STATEMENT time_zone = '+00:00', system_versioning_alter_history = KEEP FOR ALTER TABLE "+
 		table.Quoted()+" "+strings.Join(changes, ", ")+", ALGORITHM=INSTANT")
+}
+
+var characterSet = regexp.MustCompile(` DEFAULT CHARSET=\w+( COLLATE=\w+)?`)
+
+// replicateTable replaces a small table of another engine, which only this node has, by an InnoDB table on all nodes. It does
+// nothing unless the server refuses writes to the table, so that the copy misses none.
+func (n *Node) replicateTable(ctx context.Context, conn *mariadb.Conn, objects []equality.Object) (bool, error) {
+	if len(objects) != 1 {
+		return false, errNoTable
+	}
+	table := objects[0].TableName()
+	rows, err := conn.Query(ctx, fmt.Sprintf("SELECT 1 FROM information_schema.TABLES WHERE TABLE_SCHEMA = %s AND TABLE_NAME = %s"+
+		" AND ENGINE IN ('MyISAM', 'Aria', 'MEMORY') AND TABLE_TYPE = 'BASE TABLE' AND DATA_LENGTH < 64 << 20"+
+		" AND @@wsrep_mode LIKE '%%STRICT_REPLICATION%%' AND @@wsrep_mode NOT LIKE '%%REPLICATE%%'",
+		sqltext.QuoteText(table.Database), sqltext.QuoteText(table.Table)), "SHOW CREATE TABLE "+table.Quoted())
+	if err != nil || len(rows) < 2 {
+		return false, err
+	}
+	_, body, _ := strings.Cut(rows[1][1], " (\n")
+	body, options, _ := strings.Cut(body, "\n) ENGINE=")
+	copied := sqltext.TableName{Database: table.Database, Table: fmt.Sprint("holdfast_copy_", crc32.ChecksumIEEE([]byte(table.Table)))}
+	err = conn.Exec(ctx, "SET sql_mode = 'NO_AUTO_VALUE_ON_ZERO,ALLOW_INVALID_DATES,STRICT_ALL_TABLES'",
+		"CREATE TABLE "+copied.Quoted()+" ("+body+") ENGINE=InnoDB"+characterSet.FindString(options))
+	if err != nil {
+		return false, err
+	}
+	columns, err := rowsum.Columns(ctx, conn, table)
+	if names := list(columns, nameOf); err == nil {
+		err = conn.Exec(ctx, "INSERT INTO "+copied.Quoted()+" ("+names+") SELECT "+names+" FROM "+table.Quoted())
+	}
+	if err == nil { // a session that has switched Galera off must never replicate
+		err = n.withSession(ctx, func(local *mariadb.Conn) error {
+			return local.Exec(ctx, "SET wsrep_on = 0, sql_log_bin = 0", "DROP TABLE "+table.Quoted())
+		})
+	}
+	if err != nil {
+		return false, cmp.Or(conn.Exec(ctx, "DROP TABLE "+copied.Quoted()), err)
+	}
+	// A replica or a restore can have the table, from the binary log of this node.
+	return true, conn.Exec(ctx, "DROP TABLE IF EXISTS "+table.Quoted(), "RENAME TABLE "+copied.Quoted()+" TO "+table.Quoted())
 }

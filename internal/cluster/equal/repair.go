@@ -4,18 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"maps"
-	"path/filepath"
 	"slices"
 	"strings"
-	"syscall"
 	"time"
 
-	"holdfast/internal/cluster/state"
 	"holdfast/internal/equality"
-	"holdfast/internal/mariadb"
-	"holdfast/internal/nodestate"
 )
 
 // Recheck compares the definitions, and all rows of those objects that are rows.
@@ -37,6 +31,12 @@ func (c Comparison) Recheck(ctx context.Context, objects []equality.Object) (Dif
 // statements. It leaves alone what those cannot repair, and returns the differences that remain.
 func (c Comparison) RepairWithStatements(ctx context.Context, found Differences, objects []equality.Object) (Differences, error) {
 	checked := found.Objects()
+	// DDL for the objects of the reference can fail on all other nodes, which would then outvote it.
+	if slices.ContainsFunc(objects, func(o equality.Object) bool { return o.Kind != equality.Rows }) {
+		if err := retry(ctx, func() error { return c.endVote(ctx, c.Nodes, nil) }); err != nil {
+			return nil, fmt.Errorf("end the vote on DDL: %w", err)
+		}
+	}
 	for _, o := range objects {
 		var err error
 		switch o.Kind {
@@ -65,7 +65,7 @@ func (c Comparison) RepairWithStatements(ctx context.Context, found Differences,
 func (c Comparison) redefine(ctx context.Context, o equality.Object) error {
 	a, err := c.ask(ctx, c.Reference, Request{Do: "redefine", Objects: []equality.Object{o}})
 	if err == nil && a.Is {
-		c.Say(fmt.Sprintf("all nodes now have %s as %s has it", o, c.Reference))
+		c.Say(fmt.Sprintf("%s has sent %s to all nodes", c.Reference, o))
 	}
 	for _, node := range c.Nodes {
 		if err == nil && !a.Is && node != c.Reference {
@@ -79,15 +79,20 @@ func (c Comparison) redefine(ctx context.Context, o equality.Object) error {
 
 // takeBackRefused repairs the triggers and views that a node has refused. Its log proves that it has answered the client, also
 // after a failover, or if several nodes accept writes.
-func (c Comparison) takeBackRefused(ctx context.Context, found Differences) (hasChanged bool, err error) {
-	objects := slices.DeleteFunc(found.Objects(), func(o equality.Object) bool { return o.Kind != equality.View && o.Kind != equality.Trigger })
+func (c Comparison) takeBackRefused(ctx context.Context, objects []equality.Object) (hasChanged bool, err error) {
 	for _, o := range objects {
-		answers, _ := c.askAll(ctx, c.Nodes, Request{Do: "refused", Objects: []equality.Object{o}}) // then the difference is reported
-		i := slices.IndexFunc(c.Nodes, func(node string) bool { return answers[node].Is })
-		if i < 0 {
+		if o.Kind != equality.View && o.Kind != equality.Trigger {
 			continue
 		}
-		c.Reference = c.Nodes[i]
+		answers, _ := c.askAll(ctx, c.Nodes, Request{Do: "refused", Objects: []equality.Object{o}}) // then the difference is reported
+		refusers := slices.DeleteFunc(slices.Clone(c.Nodes), func(node string) bool { return !answers[node].Is })
+		if len(refusers) != 1 { // all nodes log the text of a statement that fails everywhere, and it can look like a refusal
+			continue
+		}
+		if err := c.endVote(ctx, c.Nodes, nil); err != nil {
+			return false, err
+		}
+		c.Reference = refusers[0]
 		if err := c.redefine(ctx, o); err != nil {
 			c.Say(fmt.Sprintf("no statement has repaired %s: %v", o, err))
 			continue
@@ -106,7 +111,7 @@ func (c Comparison) repairDefaults(ctx context.Context, o equality.Object) (isCh
 	r := Request{Do: "defaults", Objects: []equality.Object{o}}
 	answers, err := c.askAll(ctx, c.Nodes, r)
 	reference := answers[c.Reference].Values
-	isSame := func(string, string) bool { return true }
+	isSame := func(a, b string) bool { return strings.SplitN(a, "\n", 2)[0] == strings.SplitN(b, "\n", 2)[0] }
 	if err != nil || slices.ContainsFunc(c.Nodes, func(node string) bool { return !maps.EqualFunc(answers[node].Values, reference, isSame) }) {
 		return false, err
 	}
@@ -134,13 +139,18 @@ func (c Comparison) repairValues(ctx context.Context, o equality.Object) error {
 	}
 	chunks := 0
 	err = c.walk(ctx, table, false, func(r keyRange, byNode map[string]rowDifference) (bool, error) {
-		if slices.ContainsFunc(slices.Collect(maps.Values(byNode)), func(d rowDifference) bool { return d.isInKeys }) {
-			return false, errors.New("the nodes differ in its keys, or it has none")
+		for _, d := range byNode {
+			if d.isInKeys {
+				return false, errors.New("the nodes differ in its keys, or it has none")
+			} else if d.isInOld && c.NewColumns != nil {
+				return false, errors.New("the nodes also differ in columns that the statement has not changed")
+			}
 		}
 		var a Answer
 		var err error
 		for range 10 { // a client may have a lock
-			if a, err = c.ask(ctx, c.Reference, Request{Do: "rewrite", Objects: []equality.Object{table}, Range: r}); err == nil {
+			if a, err = c.ask(ctx, c.Reference, Request{Do: "rewrite", Objects: []equality.Object{table}, Range: r}); err == nil ||
+				sleep(ctx, time.Second) != nil {
 				break
 			}
 		}
@@ -153,92 +163,4 @@ func (c Comparison) repairValues(ctx context.Context, o equality.Object) error {
 		c.Say(fmt.Sprintf("all nodes now have %s as %s has them", o, c.Reference))
 	}
 	return err
-}
-
-// Transfer replaces the data of one node, whose record must show that it differs. The agent keeps the old data, and takes
-// a donor without such a record. It returns when all nodes are synced again.
-func (c Comparison) Transfer(ctx context.Context, node string, cause equality.Record) error {
-	if err := c.RequireAll(ctx, c.Nodes); err != nil {
-		return err
-	}
-	if _, err := c.ask(ctx, node, Request{Do: "room"}); err != nil {
-		return err
-	}
-	// The verdict needs some seconds to follow the last join.
-	for waited := 0; c.WhyNoRestart() != ""; waited++ {
-		if waited == 60 || sleep(ctx, time.Second) != nil {
-			return fmt.Errorf("the server of %s cannot stop now: %s", node, c.WhyNoRestart())
-		}
-	}
-	c.Say(node + " sets its data aside, and gets a state transfer")
-	now := time.Now()
-	// From here on, the node gets the transfer at its next start, also if this program ends.
-	err := c.Pacemaker.SetPermanent(ctx,
-		nodestate.Change{Node: node, Name: nodestate.Name(state.Galera, nodestate.Inconsistent), Value: now.UTC().Format("20060102T150405Z")})
-	if err == nil {
-		err = c.Pacemaker.SetPermanent(ctx, nodestate.Change{Node: node, Name: nodestate.Repaired, Value: equality.FormatNotice(now, cause.Describe(node))})
-	}
-	if err == nil {
-		err = c.Restart(ctx, node)
-	}
-	for err == nil {
-		attributes, readError := c.Pacemaker.Permanent(ctx)
-		isAside := readError == nil && attributes[node][nodestate.Name(state.Galera, nodestate.Inconsistent)] == ""
-		if isAside && c.RequireAll(ctx, c.Nodes) == nil {
-			return nil
-		}
-		err = sleep(ctx, time.Second)
-	}
-	return fmt.Errorf("the state transfer to %s has not ended; see pcs status: %w", node, err)
-}
-
-// RepairWithTransfers replaces the data of one node after another, and returns the differences that remain.
-func (c Comparison) RepairWithTransfers(ctx context.Context, found Differences) (Differences, error) {
-	for _, node := range slices.Sorted(maps.Keys(found)) {
-		if err := c.Record(ctx, c.Nodes, c.Reference, found); err != nil {
-			return found, err
-		}
-		if err := c.Transfer(ctx, node, equality.NewRecord(c.Reference, found[node])); err != nil {
-			return found, err
-		}
-		left, _, err := c.Recheck(ctx, found.Objects())
-		if err != nil {
-			return found, err
-		}
-		if found = left; len(found[node]) > 0 {
-			return found, fmt.Errorf("%s still differs after its state transfer; see whether wsrep_sst_donor names a node that differs", node)
-		}
-	}
-	return found, nil
-}
-
-// requireRoom returns an error unless the file system of the data has room for them twice. Otherwise the agent would leave
-// the server down.
-func requireRoom(ctx context.Context, conn *mariadb.Conn) error {
-	rows, err := conn.Query(ctx, "SELECT @@datadir UNION SELECT @@log_bin_basename")
-	if err != nil {
-		return err
-	}
-	needed := map[syscall.Fsid]int64{}
-	for i, row := range rows {
-		directory := filepath.Dir(row[0]) // datadir ends with a slash
-		var system syscall.Statfs_t
-		if row[0] == "" || i > 0 && strings.HasPrefix(row[0], rows[0][0]) {
-			continue
-		} else if err := syscall.Statfs(directory, &system); err != nil {
-			return fmt.Errorf("read the free space of %s: %w", directory, err)
-		}
-		_ = filepath.Walk(directory+"/", func(path string, info fs.FileInfo, err error) error { // files come and go
-			if err == nil && info.IsDir() && slices.Contains([]string{".sst", ".snapshot"}, filepath.Ext(path)) { // earlier copies
-				return fs.SkipDir
-			} else if err == nil {
-				needed[system.Fsid] += info.Size()
-			}
-			return nil
-		})
-		if lacking := needed[system.Fsid]*11/10 - int64(system.Bavail)*system.Frsize; lacking > 0 {
-			return fmt.Errorf("%s needs %d MB more to keep its old data beside the new ones; add space", directory, lacking>>20+1)
-		}
-	}
-	return nil
 }

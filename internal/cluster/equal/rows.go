@@ -7,7 +7,9 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
+	"time"
 
 	"holdfast/internal/equality"
 	"holdfast/internal/mariadb"
@@ -121,7 +123,17 @@ func list(columns []rowsum.Column, format func(rowsum.Column) string) string {
 
 func nameOf(c rowsum.Column) string { return sqltext.QuoteName(c.Name) }
 
+// answerRows takes a table without its tablespace for an empty one.
 func answerRows(ctx context.Context, conn *mariadb.Conn, r Request, a *Answer) error {
+	const discarded = 1814
+	err := readRows(ctx, conn, r, a)
+	if mariadb.Number(err) == discarded && r.Do != "rewrite" {
+		a.Sums, err = []string{"0", "", ""}, nil
+	}
+	return err
+}
+
+func readRows(ctx context.Context, conn *mariadb.Conn, r Request, a *Answer) error {
 	if len(r.Objects) != 1 {
 		return errNoTable
 	}
@@ -134,13 +146,21 @@ func answerRows(ctx context.Context, conn *mariadb.Conn, r Request, a *Answer) e
 		return err
 	}
 	order := " ORDER BY " + list(t.key, nameOf)
+	isNew := func(c rowsum.Column) bool { return slices.Contains(r.Columns, c.Name) }
+	old := slices.DeleteFunc(slices.Clone(t.columns), isNew)
+	fresh := slices.DeleteFunc(slices.Clone(t.columns), func(c rowsum.Column) bool { return !isNew(c) })
+	a.IsNew = slices.ContainsFunc(t.key, isNew)
 	switch a.Is = t.key != nil; {
 	case r.Do == "sum":
 		if r.Number > 0 {
 			from = fmt.Sprintf("(SELECT %s FROM %s LIMIT %d) AS sample", list(t.columns, nameOf), from, r.Number)
 		}
 		sum, err := rowsum.Read(ctx, conn, from, t.columns)
-		a.Sums = []string{sum.Rows, sum.Hashes}
+		var ofNew rowsum.Sum
+		if err == nil && t.key == nil && len(fresh) > 0 {
+			ofNew, err = rowsum.Read(ctx, conn, from, fresh)
+		}
+		a.Sums = []string{sum.Rows, sum.Hashes, ofNew.Hashes}
 		return err
 	case t.key == nil:
 		return nil
@@ -151,12 +171,38 @@ func answerRows(ctx context.Context, conn *mariadb.Conn, r Request, a *Answer) e
 		}
 		return err
 	case r.Do == "hashes":
-		a.Values, err = conn.Values(ctx, fmt.Sprintf("SELECT CONCAT(%s), CONCAT(%s, ' ', %s) FROM %s%s LIMIT %d",
-			rowsum.Hash(t.key), rowsum.Hash(t.unique), rowsum.Hash(t.columns), from, order, r.Number))
+		a.Values, err = conn.Values(ctx, fmt.Sprintf("SELECT CONCAT(%s), CONCAT_WS(' ', %s, %s, %s) FROM %s%s LIMIT %d",
+			rowsum.Hash(t.key), rowsum.Hash(t.unique), rowsum.Hash(fresh), rowsum.Hash(old), from, order, r.Number))
 		return err
 	}
-	a.Is, err = t.rewrite(ctx, conn, from)
+	pieces, err := t.split(ctx, conn, r.Range, from+order)
+	for i := 0; err == nil && a.Is && i < len(pieces); i++ {
+		began := time.Now()
+		if a.Is, err = t.rewrite(ctx, conn, pieces[i]); err == nil {
+			err = sleep(ctx, time.Since(began)) // clients and appliers get half of the time
+		}
+	}
 	return err
+}
+
+// rewrittenBytes limits a transaction, because all nodes wait while they receive it.
+const rewrittenBytes = 4 << 20
+
+// split divides a range, whose rows are those of from, into pieces that end at a row. So no piece locks the end of the table.
+func (t table) split(ctx context.Context, conn *mariadb.Conn, r keyRange, from string) (pieces []string, err error) {
+	size := "0"
+	for _, c := range t.columns {
+		size += " + IFNULL(LENGTH(" + nameOf(c) + "), 0)"
+	}
+	rows, err := conn.Query(ctx, "SELECT "+size+", "+list(t.key, literalOf)+" FROM "+from)
+	for i, bytes := 0, 0; err == nil && i < len(rows); i++ {
+		n, _ := strconv.Atoi(rows[i][0]) // the server prints numbers
+		if bytes += n; bytes >= rewrittenBytes || i == len(rows)-1 {
+			from, err = t.from(keyRange{r.After, rows[i][1:]})
+			pieces, r.After, bytes = append(pieces, from), rows[i][1:], 0
+		}
+	}
+	return pieces, err
 }
 
 // readSamples returns "" for a table that a client has locked.
@@ -188,7 +234,7 @@ func (t table) rewrite(ctx context.Context, conn *mariadb.Conn, from string) (bo
 	copied, columns := sqltext.TableName{Database: t.name.Database, Table: "holdfast rewritten rows"}.Quoted(), list(t.columns, nameOf)
 	// Without the checks of foreign keys, nothing cascades. After an error, the end of the session rolls back.
 	err = conn.Exec(ctx, "SET sql_mode = 'NO_AUTO_VALUE_ON_ZERO,ALLOW_INVALID_DATES', foreign_key_checks = 0, check_constraint_checks = 0",
-		"CREATE TEMPORARY TABLE "+copied+" ENGINE=InnoDB SELECT "+columns+" FROM "+t.name.Quoted()+" LIMIT 0", "BEGIN")
+		"CREATE OR REPLACE TEMPORARY TABLE "+copied+" ENGINE=InnoDB SELECT "+columns+" FROM "+t.name.Quoted()+" LIMIT 0", "BEGIN")
 	if err != nil {
 		return false, err
 	}

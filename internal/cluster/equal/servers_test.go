@@ -1,3 +1,5 @@
+//go:build mariadb
+
 package equal
 
 import (
@@ -13,6 +15,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -21,6 +24,7 @@ import (
 	"holdfast/internal/equality"
 	"holdfast/internal/mariadb"
 	"holdfast/internal/nodestate"
+	"holdfast/internal/sqltext"
 	"holdfast/internal/vote"
 	"holdfast/tests/executable"
 )
@@ -41,7 +45,7 @@ func TestMain(m *testing.M) {
 // onlyIST is a method of state transfer for servers that begin with a copy of the data, and so need only an IST.
 const onlyIST = `#!/bin/sh
 while [ $# -gt 0 ]; do case $1 in --role) role=$2;; --gtid) gtid=$2;; esac; shift; done
-if [ $role = donor ]; then echo "done $gtid"; exit; fi
+if [ $role = donor ]; then sleep 0.5; echo "done $gtid"; exit; fi
 echo "ready 127.0.0.1:1"; sleep 1; awk '/^uuid/ { u = $2 } /^seqno/ { print u ":" $2, 0 }' "$(dirname "$0")/base/grastate.dat"
 `
 
@@ -54,6 +58,8 @@ type servers struct {
 	nodes    map[string]*Node
 	running  map[string]*exec.Cmd
 	services map[string]*Service
+	options  []string     // of each server
+	altered  atomic.Value // the name of a table in app
 
 	lock       sync.Mutex
 	attributes cib.Values
@@ -69,7 +75,7 @@ func freePort(t *testing.T) int {
 	return listener.Addr().(*net.TCPAddr).Port
 }
 
-func startServers(t *testing.T) *servers {
+func startServers(t *testing.T, options ...string) *servers {
 	t.Helper()
 	dir, err := os.MkdirTemp("", "equal") // the path of a socket must be short
 	if err != nil {
@@ -77,7 +83,7 @@ func startServers(t *testing.T) *servers {
 	}
 	t.Cleanup(func() { _ = os.RemoveAll(dir) })
 	s := &servers{
-		T: t, dir: dir, names: []string{"db1", "db2", "db3"}, attributes: cib.Values{},
+		T: t, dir: dir, names: []string{"db1", "db2", "db3"}, attributes: cib.Values{}, options: options,
 		nodes: map[string]*Node{}, running: map[string]*exec.Cmd{}, services: map[string]*Service{},
 	}
 	s.Cluster = Cluster{Send: s.send, Pacemaker: s, Say: func(message string) { t.Log(message) }, WhyNoRestart: func() string { return "" }}
@@ -117,6 +123,10 @@ func (s *servers) start(name string, port int, peer string) {
 	dir := filepath.Join(s.dir, name)
 	s.nodes[name] = &Node{
 		Socket: func() string { return dir + "/socket" }, NoteFile: dir + "/note", NotifyCommand: os.Args[0] + " notify " + dir + "/note",
+		Altering: func() []sqltext.TableName {
+			table, _ := s.altered.Load().(string)
+			return map[bool][]sqltext.TableName{true: {{Database: "app", Table: table}}}[table != "" && name == "db3"]
+		},
 		ReadLog: func(context.Context) (string, error) {
 			text, err := os.ReadFile(dir + "/log.err")
 			return string(text), err
@@ -130,6 +140,7 @@ func (s *servers) start(name string, port int, peer string) {
 		"--wsrep-node-name="+name, fmt.Sprint("--wsrep-node-address=127.0.0.1:", port), "--wsrep-notify-cmd="+s.nodes[name].NotifyCommand,
 		fmt.Sprintf("--wsrep-provider-options=gcache.size=32M; evs.suspect_timeout=PT30S; evs.inactive_timeout=PT60S;"+
 			" gmcast.listen_addr=tcp://127.0.0.1:%d; ist.recv_addr=127.0.0.1:%d", port, freePort(s.T)))
+	process.Args = append(process.Args, s.options...)
 	process.Env = append(os.Environ(), "PATH="+s.dir+":"+os.Getenv("PATH"))
 	process.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	if err := process.Start(); err != nil {
@@ -152,6 +163,7 @@ func (s *servers) serve() {
 	s.Cleanup(func() { cancel(); all.Wait() })
 	for name, node := range s.nodes {
 		service := NewService(name, node, s.Cluster)
+		service.Patience, service.ComparedFile = 3*time.Second, filepath.Join(s.dir, name, "compared")
 		s.services[name] = service
 		all.Go(func() { service.Run(ctx) })
 	}
@@ -162,12 +174,15 @@ func (s *servers) serve() {
 				_ = node.withSession(ctx, func(conn *mariadb.Conn) error { // then it has no pulse
 					p, err := readPulse(ctx, conn)
 					if err == nil {
+						p.IsAltering = len(node.AlteredTables()) > 0
 						r.Pulses[name] = p
 						r.Holder = min(name, cmp.Or(r.Holder, name))
 					}
 					return err
 				})
 			}
+			records, _ := s.Records(ctx) // it is a map
+			r.Differing = len(records)
 			for _, service := range s.services {
 				service.Offer(r)
 			}

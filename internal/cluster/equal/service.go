@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 	"maps"
+	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -21,6 +22,8 @@ const (
 	mixedRounds = 3
 	// retryPause follows a failure that will not pass by itself.
 	retryPause = 30 * time.Second
+	// transferPause keeps a statement that runs again and again from causing one state transfer after another.
+	transferPause = 24 * time.Hour
 )
 
 // Service does the work without an operator. Each node guards its own vote. The holder of the floating IP does the rest.
@@ -28,6 +31,9 @@ type Service struct {
 	Cluster
 	Name string
 	Node *Node
+	// Patience passes before a repair that replaces a table or a node, so that a migration can end, or drop the table.
+	Patience     time.Duration
+	ComparedFile string // see [equality.ComparedFile]
 
 	lock    sync.Mutex
 	history equality.History
@@ -38,7 +44,10 @@ type Service struct {
 
 // NewService returns the service of a node.
 func NewService(name string, node *Node, c Cluster) *Service {
-	return &Service{Cluster: c, Name: name, Node: node, toGuard: make(chan struct{}, 1), toLead: make(chan struct{}, 1)}
+	return &Service{
+		Cluster: c, Name: name, Node: node, Patience: time.Minute, ComparedFile: equality.ComparedFile,
+		toGuard: make(chan struct{}, 1), toLead: make(chan struct{}, 1),
+	}
 }
 
 // Offer takes the pulses of each second, and never waits.
@@ -85,6 +94,7 @@ func (s *Service) Run(ctx context.Context) {
 		})
 	}
 	loops.Wait()
+	_ = os.Remove(s.ComparedFile) // only a holder has it
 }
 
 // isPassing reports whether the next attempt will succeed. The errors of other nodes are only text.
@@ -133,7 +143,7 @@ func (g *guard) step(ctx context.Context) error {
 		return g.Node.removeNote()
 	case note.IsEnded && note.Seqno == 0 && !g.waited:
 		g.waited = true
-		return nil
+		return g.Node.withSession(ctx, func(conn *mariadb.Conn) error { return conn.Exec(ctx, vote.Off) }) // the command may have failed
 	case err == nil && !note.IsEnded && g.mixed < mixedRounds:
 		if own.Ignores != equality.VoteOn {
 			return nil
@@ -161,7 +171,7 @@ func (g *guard) step(ctx context.Context) error {
 		before = r
 	}
 	g.Say("the vote on DDL is off until all nodes are synced again")
-	if note.Seqno == 0 {
+	if !note.IsEnded {
 		return nil
 	}
 	return g.explainVote(ctx, note, before)

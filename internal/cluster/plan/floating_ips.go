@@ -23,6 +23,7 @@ func (p *planner) planAddress() {
 	// causes none.
 	p.addRule(state.VIP, "on-good", "score=50", "not_defined", nodestate.Name(state.Galera, nodestate.Fitness))
 	// The same for a node that is not known to differ. That outweighs a good server, because it decides what clients read.
+	// Both together move the floating IP from a node that differs and is not good.
 	p.addRule(state.VIP, "on-equal", "score=75", "not_defined", nodestate.Differs)
 }
 

@@ -9,6 +9,7 @@ import (
 	"holdfast/internal/cluster/host"
 	"holdfast/internal/cluster/status"
 	"holdfast/internal/equality"
+	"holdfast/internal/nodestate"
 	"holdfast/internal/vote"
 )
 
@@ -27,6 +28,11 @@ func newRound(r status.Reading) equality.Round {
 	round := equality.Round{Time: r.Now, Pulses: map[string]equality.Pulse{}}
 	if !r.IsPacemakerSilent && !r.IsCorosyncSilent {
 		round.Nodes, round.Holder = r.Cluster.NodeNames(), r.Holder()
+		for _, node := range round.Nodes {
+			if r.Cluster.Attribute(node, nodestate.Differs) != "" {
+				round.Differing++
+			}
+		}
 	}
 	for node, report := range r.Reports {
 		if round.IsChanging = round.IsChanging || report.IsChanging; report.Equality != nil {

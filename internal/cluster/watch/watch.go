@@ -92,6 +92,9 @@ func (w *watcher) observe(ctx context.Context) status.Published {
 	own := w.Observe().Pulse()
 	own.CertificateEnd = details.certificateEnd
 	own.SetServer(w.server.read(ctx, details.socket, serverWait))
+	if own.Equality != nil {
+		own.Equality.IsAltering = len(w.equal.Node.AlteredTables()) > 0
+	}
 	text, _ := json.Marshal(own) // it has only plain values
 	exchange, cancel := context.WithTimeout(ctx, pulseWait)
 	defer cancel()

@@ -215,6 +215,9 @@ func preferredDonors(ctx context.Context, n *local.Node, records resource.Record
 	case s.HasStuckPeer() || system.Elapsed(n.Clock, n.Saved.SawStuckNode) < time.Minute:
 		return s.PeersAhead()
 	case len(equal) < len(s.FitPeers()):
+		if idle := slices.DeleteFunc(slices.Clone(equal), s.HasFloatingIPForWriting); len(idle) > 0 {
+			return idle
+		}
 		return equal
 	case records.History(n.Name).Joining:
 		return nil

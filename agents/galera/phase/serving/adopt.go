@@ -108,7 +108,8 @@ func checkAttributes(ctx context.Context, n *local.Node, st mariadb.Status) (isR
 		}
 		err = n.CIB.Update(ctx, deletions...)
 	}
-	if err == nil && records.LostVote() != "" { // an operator has made this node a member
+	// An operator has made this node a member. But a repair marks a node that differs before it restarts the server.
+	if err == nil && records.LostVote() != "" && records.Permanent[n.Name][nodestate.Differs] == "" {
 		err = n.Cluster.DeletePermanent(ctx, n.Name, n.CIB.Own().Name(nodestate.Inconsistent))
 	}
 	if err != nil {
