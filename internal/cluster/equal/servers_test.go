@@ -119,7 +119,7 @@ func (s *servers) shell(script string) {
 
 func (s *servers) start(name string, port int, peer string) {
 	s.Helper()
-	s.shell("mkdir " + name + "; cp -a base " + name + "/data")
+	s.shell("mkdir -p " + name + "/tmp; cp -a base " + name + "/data")
 	dir := filepath.Join(s.dir, name)
 	s.nodes[name] = &Node{
 		Socket: func() string { return dir + "/socket" }, NoteFile: dir + "/note", NotifyCommand: os.Args[0] + " notify " + dir + "/note",
@@ -133,7 +133,7 @@ func (s *servers) start(name string, port int, peer string) {
 		},
 	}
 	process := exec.Command("/usr/sbin/mariadbd", "--no-defaults", "--user=root", "--datadir="+dir+"/data", "--socket="+dir+"/socket",
-		"--log-error="+dir+"/log.err", "--tmpdir="+dir, "--bind-address=127.0.0.1", fmt.Sprint("--port=", freePort(s.T)),
+		"--log-error="+dir+"/log.err", "--tmpdir="+dir+"/tmp", "--bind-address=127.0.0.1", fmt.Sprint("--port=", freePort(s.T)),
 		"--innodb-log-file-size=16M", "--innodb-buffer-pool-size=64M", "--innodb-flush-log-at-trx-commit=0", "--character-set-server=utf8mb4",
 		"--log-bin="+dir+"/binlog", "--binlog-format=ROW", "--log-slave-updates", "--log-bin-trust-function-creators", "--innodb-autoinc-lock-mode=2",
 		"--wsrep-on", "--wsrep-provider=/usr/lib/galera/libgalera_smm.so", "--wsrep-cluster-address=gcomm://"+peer, "--wsrep-sst-method=test",
