@@ -44,6 +44,11 @@ func (l *leader) explain(ctx context.Context, c Comparison, records map[string]e
 		d.objects = slices.DeleteFunc(d.objects, func(o equality.Object) bool { return !slices.Contains(all, o) })
 	}
 	d.found = f.found
+	for _, o := range d.objects { // the next statement of a migration can have come before the repair of the last one
+		if table := definitionOf(o); origin == c.Reference && len(f.changed[table]) > 0 {
+			d.columns[table], d.untried, d.since = append(d.columns[table], f.changed[table]...), append(d.untried, o), time.Now()
+		}
+	}
 	fresh := slices.DeleteFunc(withoutRecorded(f.found.Objects(), records), func(o equality.Object) bool {
 		return o.Kind == equality.Rows && !slices.Contains(f.computed, definitionOf(o))
 	})
@@ -63,7 +68,7 @@ func (l *leader) explain(ctx context.Context, c Comparison, records map[string]e
 		case len(changers) == 0: // it is older than the DDL
 		case origin == c.Reference && (!hasOwn || !isOnlyOrigin):
 			d.objects, d.untried, d.since, d.replaced = append(d.objects, o), append(d.untried, o), time.Now(), nil
-			d.columns[definitionOf(o)] = f.changed[definitionOf(o)]
+			d.columns[definitionOf(o)] = append(d.columns[definitionOf(o)], f.changed[definitionOf(o)]...)
 		case o.Kind == equality.Table && len(changers) == 1:
 			d.strays, d.since = append(d.strays, o), time.Now()
 		}
@@ -77,7 +82,7 @@ func (l *leader) repair(ctx context.Context, c Comparison, found Differences) (e
 	if d.untried = slices.DeleteFunc(d.untried, func(o equality.Object) bool { return !slices.Contains(before, o) }); len(d.untried) == 0 {
 		return nil
 	}
-	c.NewColumns = d.columns
+	c.NewColumns, d.untried = d.columns, slices.Compact(slices.SortedFunc(slices.Values(d.untried), equality.Compare))
 	if found, err = c.RepairWithStatements(ctx, found, d.untried); err != nil {
 		return err
 	}
