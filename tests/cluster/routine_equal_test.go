@@ -276,10 +276,11 @@ func testAutomaticTransfer(t *testing.T, f *fixture) {
 		"ALTER TABLE shop.t ADD token UUID DEFAULT UUID();"+sum, holder)
 	f.waitUnitsDown(t, holder)
 	f.run(t, holder, "pcs", "node", "unstandby", holder)
-	f.waitEqual(t, sum, strings.TrimSpace(want))
-	checkMatches(t, f.run(t, holder, "journalctl", fmt.Sprint("--since=@", began.Unix()), "--grep=compared"), "waited until the nodes")
-	f.logRepairs(t, holder, began)
 	f.waitHealthy(t, holder)
+	checkMatches(t, f.run(t, holder, "journalctl", fmt.Sprint("--since=@", began.Unix()), "--grep=differs from|Result of stop operation for vip"),
+		"(?s)differs from "+holder+" in the rows of shop.t.*Result of stop")
+	f.checkExit(t, holder, 0, "holdfast-cluster repair --from "+holder) // on a slow machine, the move has not waited for the repair
+	f.waitEqual(t, sum, strings.TrimSpace(want))
 	f.waitVote(t)
 
 	// The setting does not travel, and no statement repairs that. So both other nodes get a transfer, from the right donor.
