@@ -50,7 +50,7 @@ const (
 const (
 	// Differs is set on a node that is known to differ from the others; see [equality.Record].
 	Differs = "holdfast-differs"
-	// Outvoted has the time and a description of the last DDL for which the node was outvoted, if a client got a wrong answer.
+	// Outvoted has the time and a description of the last DDL for which the node was outvoted.
 	Outvoted = "holdfast-outvoted"
 	// Repaired has the time and the cause of the last state transfer that has repaired the node.
 	Repaired = "holdfast-repaired"

@@ -49,7 +49,7 @@ type NodeFacts struct {
 	HasFailedFencing      bool             // the last attempt to fence this node
 	LinkProblem           string
 	Difference            equality.Record
-	Outvoted              string  // the recent DDL for which a client got a wrong answer, as a sentence
+	Outvoted              string  // the recent DDL for which the node was outvoted, as a sentence
 	Report                *Report // nil if there is no recent one
 }
 

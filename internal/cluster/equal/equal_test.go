@@ -294,7 +294,7 @@ func TestMajorityIsWrong(t *testing.T) {
 // TestFailures has DDL that fails on only some nodes. The node in the minority leaves.
 func TestFailures(t *testing.T) {
 	for name, c := range map[string]struct{ setting, statement, loser, notice string }{
-		"no room":    {"sql_notes = 1", "ALTER TABLE t ADD UNIQUE KEY (e)", "db3", ""},
+		"no room":    {"sql_notes = 1", "ALTER TABLE t ADD UNIQUE KEY (e)", "db3", `ADD UNIQUE KEY .* has failed there`},
 		"time limit": {"max_statement_time = 0.01", "ALTER TABLE t ADD fee INT AFTER id, FORCE", "db1", `ADD fee .* has failed there`},
 		"setting":    {"system_versioning_alter_history = KEEP", "ALTER TABLE h ADD v INT", "db1", `ADD v .* failed on the other nodes`},
 	} {
@@ -311,7 +311,7 @@ func TestFailures(t *testing.T) {
 			t.Log("the client has got:", err)
 			s.awaitOn("SELECT GROUP_CONCAT(node_name ORDER BY node_name) FROM mysql.wsrep_cluster_members",
 				map[string]string{"db1": "db2,db3", "db3": "db1,db2"}[c.loser], "db2")
-			s.await("the notice is there", func() bool { return c.notice == "" || s.attribute(c.loser, nodestate.Outvoted) != "" })
+			s.await("the notice is there", func() bool { return s.attribute(c.loser, nodestate.Outvoted) != "" })
 			if notice := s.attribute(c.loser, nodestate.Outvoted); !regexp.MustCompile(c.notice).MatchString(notice) {
 				t.Errorf("the notice is %q", notice)
 			}

@@ -27,7 +27,7 @@ func (n *Node) hasLostVote(ctx context.Context, seqno int64) (bool, error) {
 }
 
 // explainVote finds out whether a node has left because it was outvoted on DDL. It takes back what this node has
-// refused, and leaves a notice if a client got a wrong answer. before is a round in which the node was a member.
+// refused, and leaves a notice. before is a round in which the node was a member.
 func (s *Service) explainVote(ctx context.Context, note vote.Note, before equality.Round) error {
 	var members []string
 	var variables map[string]string
@@ -71,9 +71,7 @@ func (s *Service) explainVote(ctx context.Context, note vote.Note, before equali
 	if ballot.IsDenied() && ballot.Statement == "" && (len(statements) == 1 || !isKnown) {
 		notice += s.takeBack(ctx, append(statements, binlog.Statement{})[0], ballot)
 	}
-	if s.Say(notice); loser != before.Holder && !ballot.IsDenied() && ballot.Statement == "" {
-		return nil // its own trouble, such as a full disk
-	}
+	s.Say(notice)
 	value := equality.FormatNotice(time.Now(), notice)
 	return s.Pacemaker.SetPermanent(ctx, nodestate.Change{Node: loser, Name: nodestate.Outvoted, Value: value})
 }
