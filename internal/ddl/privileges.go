@@ -109,7 +109,8 @@ func (g *guard) checkGrant(s sqltext.Tokens) error {
 	if !s.At(at+1).Is("TO", "FROM") || s.At(at).Kind == sqltext.Word && s.At(at).Is("CURRENT_ROLE") {
 		return nil
 	}
-	roles, err := g.session(unlimited + "SELECT ROLE_NAME FROM information_schema.APPLICABLE_ROLES WHERE IS_GRANTABLE = 'YES' LIMIT 100000")
+	roles, err := g.session(unlimited + "SELECT ROLE_NAME FROM information_schema.APPLICABLE_ROLES" +
+		" WHERE IS_GRANTABLE = 'YES' LIMIT 100000")
 	role := s.At(at).Value()
 	if err != nil || slices.Contains(g.roles, role) || slices.ContainsFunc(roles, func(row []string) bool { return row[0] == role }) {
 		return err

@@ -40,7 +40,8 @@ func countBlocks(s sqltext.Tokens) (count int) {
 		case t.Kind != sqltext.Word, before.Is(".", "END"):
 		case t.Is("CASE"), t.Is("BEGIN") && after.Kind != sqltext.Symbol:
 			count++
-		case t.Is("END") && !after.Is("IF", "LOOP", "WHILE", "REPEAT", "FOR") && !before.Is(",", "(", "SELECT", "SET", "WHERE", "AND", "BY"):
+		case t.Is("END") && !after.Is("IF", "LOOP", "WHILE", "REPEAT", "FOR") &&
+			!before.Is(",", "(", "SELECT", "SET", "WHERE", "AND", "BY"):
 			count--
 		}
 	}

@@ -19,7 +19,7 @@ func equalCases() []routineCase {
 	return []routineCase{
 		{name: "ddl-vote", expected: "DDL that fails on one node costs that node only, and a refused trigger is removed", run: testVoteOnDDL},
 		{name: "equal-nodes", expected: "a difference is named; that of a statement is repaired by itself, and any other by repair", run: testEqualNodes},
-		{name: "equal-transfer", expected: "a planned move waits for the comparison, and transfers repair DDL", run: testAutomaticTransfer},
+		{name: "equal-transfer", expected: "a planned move waits for the comparison; transfers repair DDL", run: testAutomaticTransfer},
 		{name: "ddl-proxy", expected: "through the proxy, no statement costs a node or makes the nodes differ", run: testDDLThroughProxy},
 	}
 }
@@ -79,8 +79,8 @@ func (f *fixture) sendFailingDDL(t *testing.T) (stop func()) {
 
 // asOwner returns the output of statements of an account of createOwner. The delimiter is $$, so one query can have several.
 func (f *fixture) asOwner(ctx context.Context, host, owner, statements string) string {
-	out, _ := f.Client(ctx, "mariadb", "--skip-ssl", "--connect-timeout=5", "--delimiter=$$", "-NBh", host, "-u"+owner, "-p"+chaosPassword, owner,
-		"-e", statements).CombinedOutput()
+	out, _ := f.Client(ctx, "mariadb", "--skip-ssl", "--connect-timeout=5", "--delimiter=$$", "-NBh", host,
+		"-u"+owner, "-p"+chaosPassword, owner, "-e", statements).CombinedOutput()
 	return string(out)
 }
 
@@ -277,7 +277,8 @@ func testAutomaticTransfer(t *testing.T, f *fixture) {
 	f.waitUnitsDown(t, holder)
 	f.run(t, holder, "pcs", "node", "unstandby", holder)
 	f.waitHealthy(t, holder)
-	checkMatches(t, f.run(t, holder, "journalctl", fmt.Sprint("--since=@", began.Unix()), "--grep=differs from|Result of stop operation for vip"),
+	checkMatches(t, f.run(t, holder, "journalctl", fmt.Sprint("--since=@", began.Unix()),
+		"--grep=differs from|Result of stop operation for vip"),
 		"(?s)differs from "+holder+" in the rows of shop.t.*Result of stop")
 	f.checkExit(t, holder, 0, "holdfast-cluster repair --from "+holder) // on a slow machine, the move has not waited for the repair
 	f.waitEqual(t, sum, strings.TrimSpace(want))
@@ -316,8 +317,10 @@ func testDDLThroughProxy(t *testing.T, f *fixture) {
 	// ~ stands for the end of a query in the first round, and for a semicolon within one query in the second.
 	for round, separator := range []string{"$$", ";"} {
 		for _, c := range [][2]string{
-			{"DO 1~ CREATE DEFINER=root@localhost TRIGGER refused BEFORE INSERT ON t FOR EACH ROW SET @a = 1", "ERROR 1227.*holdfast-proxy"},
-			{"SET max_statement_time=0.05~ ALTER TABLE pay ADD fee# INT AFTER id, ADD KEY (account), FORCE$$ SELECT @@max_statement_time", "^0.05"},
+			{"DO 1~ CREATE DEFINER=root@localhost TRIGGER refused BEFORE INSERT ON t FOR EACH ROW SET @a = 1",
+				"ERROR 1227.*holdfast-proxy"},
+			{"SET max_statement_time=0.05~ ALTER TABLE pay ADD fee# INT AFTER id, ADD KEY (account), FORCE$$ SELECT @@max_statement_time",
+				"^0.05"},
 			{"SET system_versioning_alter_history=KEEP~ ALTER TABLE versions ADD v# INT", "^$"},
 			{"CREATE TABLE wide# (id INT PRIMARY KEY)~ SET innodb_strict_mode=OFF~ ALTER TABLE wide# FORCE" + wide, "^$"},
 			{"SET time_zone='+05:00'~ ALTER TABLE t ADD due# TIMESTAMP DEFAULT '2030-01-01', ADD made# DATETIME(6) DEFAULT NOW(6)", "^$"},

@@ -44,6 +44,14 @@ func (s *servers) comparison(reference string) Comparison {
 	return Comparison{Cluster: s.Cluster, Nodes: s.names, Reference: reference}
 }
 
+func (s *servers) awaitNoRecords() {
+	s.Helper()
+	s.await("the records are gone", func() bool {
+		records, err := s.Records(s.Context())
+		return err == nil && len(records) == 0
+	})
+}
+
 func (s *servers) checkDifferences(reference string, want ...string) Result {
 	s.Helper()
 	r, err := s.comparison(reference).All(s.Context(), nil)
@@ -151,14 +159,14 @@ func testService(s *servers) {
 	s.awaitOn(values, s.sql("db2", "CREATE TEMPORARY TABLE scratch (v INT)", "DROP TABLE scratch", "SET time_zone = '+05:00'",
 		"ALTER TABLE t ADD token UUID DEFAULT UUID(), ADD due TIMESTAMP DEFAULT '2030-01-01'",
 		"SET time_zone = DEFAULT", values))
-	s.await("the records are gone", func() bool { return s.attribute("db1", nodestate.Differs)+s.attribute("db3", nodestate.Differs) == "" })
+	s.awaitNoRecords()
 	s.checkDifferences("db1")
 	s.settle("db1")
 
 	// The session's zone is replicated with an event.
 	const event = "SELECT time_zone, starts FROM mysql.event WHERE name = 'daily'"
 	s.awaitOn(event, s.sql("db1", "SET time_zone = '+05:00'", "CREATE EVENT daily ON SCHEDULE EVERY 1 DAY DO DO 1", event))
-	s.await("the records are gone", func() bool { return s.attribute("db2", nodestate.Differs)+s.attribute("db3", nodestate.Differs) == "" })
+	s.awaitNoRecords()
 	s.settle("db1")
 
 	// An old difference in the rows stays, also after an ALTER TABLE. A table without its file is reported.
@@ -170,7 +178,7 @@ func testService(s *servers) {
 	s.settle("db1")
 	s.awaitOn("SELECT v FROM old", "2", "db2")
 	s.sql("db1", "DROP TABLE old, file")
-	s.await("the records are gone", func() bool { return s.attribute("db2", nodestate.Differs)+s.attribute("db3", nodestate.Differs) == "" })
+	s.awaitNoRecords()
 
 	// The vote is off for a job of alter, and while a node is locked.
 	s.awaitOn(ignores, "3")

@@ -66,7 +66,8 @@ func (g grant) statements(adds bool) (replicated, local string) {
 func (n *Node) takeBackGrants(ctx context.Context, conn *mariadb.Conn, statement string) (string, error) {
 	c, tokens := &n.catalog, sqltext.Split(statement, "")
 	names := func(name string) bool {
-		return statement == "" || slices.ContainsFunc(tokens, func(t sqltext.Token) bool { return t.Value() == name || t.Is("CURRENT_USER") })
+		return statement == "" ||
+			slices.ContainsFunc(tokens, func(t sqltext.Token) bool { return t.Value() == name || t.Is("CURRENT_USER") })
 	}
 	var objects []equality.Object
 	for o, former := range c.former {

@@ -140,7 +140,9 @@ type finding struct {
 // withoutRecorded returns the objects that no record has, or may have.
 func withoutRecorded(objects []equality.Object, records map[string]equality.Record) []equality.Object {
 	for _, r := range records {
-		objects = slices.DeleteFunc(objects, func(o equality.Object) bool { return slices.Contains(r.Objects, o) || r.Count > len(r.Objects) })
+		objects = slices.DeleteFunc(objects, func(o equality.Object) bool {
+			return slices.Contains(r.Objects, o) || r.Count > len(r.Objects)
+		})
 	}
 	return objects
 }
