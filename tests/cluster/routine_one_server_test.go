@@ -207,14 +207,13 @@ func (f *fixture) checkReadPort(t *testing.T, holder string) {
 
 func testEncryptedTables(t *testing.T, f *fixture) {
 	const keys, options = "/etc/mysql/keys", "/etc/mysql/mariadb.conf.d/80-keys.cnf"
-	const restart = "holdfast-cluster restart --all"
 	f.runOnEachNode(t, "echo '1;"+strings.Repeat("a7", 32)+"' >"+keys+`
 		printf '[mariadbd]\nplugin_load_add = file_key_management\nfile_key_management_filename = `+keys+`\n' >`+options)
-	f.checkExit(t, "db1", 0, restart)
+	replicaLab{fixture: f}.restartAll(t)
 	f.runSQL(t, "db1", "CREATE DATABASE shop; CREATE TABLE shop.t (id INT PRIMARY KEY) ENCRYPTED=YES; INSERT INTO shop.t VALUES (1)")
 	checkMatches(t, f.runCheck(t.Context(), "db1"), "WRONG +logs .*shop/t; add encrypt_binlog=ON")
 	f.runOnEachNode(t, "echo encrypt_binlog=ON >>"+options)
-	f.checkExit(t, "db1", 0, restart)
+	f.checkExit(t, "db1", 0, "holdfast-cluster restart --all")
 	checkMatches(t, f.runCheck(t.Context(), "db1"), "WRONG +logs .*PURGE BINARY LOGS")
 	f.runOnEachNode(t, `mariadb -e "PURGE BINARY LOGS BEFORE NOW()"`)
 	checkMatches(t, f.runCheck(t.Context(), "db1"), "ok +logs", "ok +gtids")
@@ -226,12 +225,15 @@ func testEncryptedTables(t *testing.T, f *fixture) {
 	node := f.prepareBackups(t)
 	backup := f.provenBackups(t, node)[0]
 	f.runSQL(t, node, "INSERT INTO shop.t VALUES (2)")
+	f.waitEventsOnHolder(t)
+	point := f.runSQL(t, node, "SELECT NOW()")
+	f.waitEventsOnHolder(t)
 	f.runBackupCommand(t, node, "logs")
 	f.run(t, node, "pcs", "resource", "disable", "galera-clone", "--wait=200")
 	f.waitUnitsDown(t, lab.NodeNames()...)
 	stopped := strings.TrimSpace(f.run(t, node, "date", "+%s.%N"))
 	f.runOnEachNode(t, "rm "+keys+" "+options)
-	restore := "holdfast-backup restore cluster --yes --backup " + backup
+	restore := "holdfast-backup restore cluster --yes --before '" + point + "'"
 	f.checkExit(t, node, 1, restore, "lacks the keys of the backup")
 	f.runBackupCommand(t, node, "restore", "keys", "/root/keys", "--backup", backup)
 	for _, file := range []string{keys, options} {
