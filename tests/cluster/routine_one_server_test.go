@@ -18,7 +18,7 @@ func oneServerCases() []routineCase {
 		{name: "events-follow", expected: "events run only on the node with the floating IP, and none for one time runs twice", run: testEventsFollow},
 		{name: "single-writer", expected: "only the holder accepts writes, also if no service looks after a new server", run: testSingleWriter},
 		{
-			name: "encrypted-tables", expected: "check leads to encrypted logs, and a cluster without the keys restores them, tables and events",
+			name: "encrypted-tables", expected: "check leads to encrypted logs, and a restore brings keys, tables and events back",
 			run: testEncryptedTables, ownCluster: true,
 		},
 	}
@@ -218,7 +218,8 @@ func testEncryptedTables(t *testing.T, f *fixture) {
 	f.runOnEachNode(t, `mariadb -e "PURGE BINARY LOGS BEFORE NOW()"`)
 	checkMatches(t, f.runCheck(t.Context(), "db1"), "ok +logs", "ok +gtids")
 
-	f.runSQL(t, "db1", `CREATE DATABASE jobs; CREATE TABLE jobs.runs (id INT AUTO_INCREMENT PRIMARY KEY, job TEXT, node TEXT, at DATETIME(6));
+	f.runSQL(t, "db1", `CREATE DATABASE jobs;
+		CREATE TABLE jobs.runs (id INT AUTO_INCREMENT PRIMARY KEY, job TEXT, node TEXT, at DATETIME(6));
 		CREATE EVENT jobs.tick ON SCHEDULE EVERY 1 SECOND DO INSERT INTO jobs.runs (job, node, at) VALUES ('tick', @@hostname, NOW(6));
 		SET GLOBAL event_scheduler=ON`)
 	f.waitEventsOnHolder(t)
@@ -236,15 +237,16 @@ func testEncryptedTables(t *testing.T, f *fixture) {
 	restore := "holdfast-backup restore cluster --yes --before '" + point + "'"
 	f.checkExit(t, node, 1, restore, "lacks the keys of the backup")
 	f.runBackupCommand(t, node, "restore", "keys", "/root/keys", "--backup", backup)
+	const install = `umask 077; cat >"$0"; chown mysql "$0"`
 	for _, file := range []string{keys, options} {
 		content := f.run(t, node, "cat", "/root/keys"+file)
 		for _, target := range lab.NodeNames() {
-			_, err := f.ExecInput(t.Context(), target, strings.NewReader(content), "sh", "-ec", "umask 077; cat >"+file+"; chown mysql "+file)
+			_, err := f.ExecInput(t.Context(), target, strings.NewReader(content), "sh", "-ec", install, file)
 			must(t, err)
 		}
 	}
 	f.checkExit(t, node, 0, restore)
-	f.waitHealthy(t, node)
+	f.replaceOtherData(t, node)
 	for _, target := range lab.NodeNames() {
 		f.waitSQL(t, target, "SELECT GROUP_CONCAT(id) FROM shop.t", "1,2")
 	}

@@ -31,7 +31,8 @@ func TestKeysOnNodes(t *testing.T) {
 			if b = c.Backups[0]; b.IsProven() != isProven || strings.HasPrefix(b.State(), "proven") != isProven {
 				t.Errorf("the backup is %s", b.State())
 			}
-			if (s.Newest == "b") != isProven || (len(s.Alarms) == 0) != isProven || !strings.Contains(strings.Join(s.Alarms, ""), test.alarm) {
+			alarms := strings.Join(s.Alarms, "")
+			if (s.Newest == "b") != isProven || (alarms == "") != isProven || !strings.Contains(alarms, test.alarm) {
 				t.Errorf("the status is %+v", s)
 			}
 			if next := c.Next(Source{Node: "db1"}, policy, now); next.Action != test.next {
