@@ -84,7 +84,7 @@ func (f *fixture) checkMigration(t *testing.T, migrate func(commands string)) {
 	if err := f.runOnAllNodes(t.Context(), "sh", "-ec", findCommands(t, changelog, "/^HAND_OVER=/d")); err != nil {
 		t.Fatal(err)
 	}
-	f.runOnEachNode(t, "echo BACKUP_STORE=none >>"+settingsFile)
+	f.runOnEachNode(t, "sed -i /^BACKUP_STORE=/d "+settingsFile+"; echo BACKUP_STORE=none >>"+settingsFile)
 	f.measurePlannedMove(t)
 	begin := time.Now()
 	migrate(findCommands(t, changelog, "holdfast-cluster migrate"))
