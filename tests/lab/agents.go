@@ -58,14 +58,14 @@ bash -ex commands </dev/null`
 
 // heartbeatCommands is a program for sed. It selects the commands that configure Pacemaker, but not
 // those for fencing, which is configured already and whose passwords are not printed. It removes
-// the parameters that the heartbeat agents do not have, and the rule of the early takeover.
+// the parameters that the heartbeat agents do not have, and the rules of the early takeover and of equal nodes.
 //
 // Of the timeout of a monitor, our agents use 60 s to wait for events. The heartbeat agents get only
 // the other 30 s, because they detect a hung server by this timeout.
 const heartbeatCommands = `/^pcs cluster cib /,$ {
 	/ stonith /d; /[ /]fence-/d; s/ocf:holdfast:/ocf:heartbeat:/; s/ end_connections=true//
 	s/ \(drain_timeout\|catch_up_timeout\|restart_after\|release_slow_node\|max_backlog\|overwrite_inconsistent\|fresh_reads\)=[0-9a-z]*//g
-	s/ tolerated_pause=[0-9]*//; s/ early_takeover=true//; /-on-successor /d
+	s/ tolerated_pause=[0-9]*//; s/ early_takeover=true//; /-on-successor /d; /-on-equal /d
 	s/ timeout=90s/ timeout=30s/; p
 }`
 
