@@ -361,7 +361,9 @@ func parseReport(report []byte) (v writeResult, err error) {
 // is lost, the test ends.
 func (f *fixture) writeDuringFault(t *testing.T, fault ...string) writeResult {
 	t.Helper()
-	v, log, err := f.runChaos(t.Context(), []string{"--limit", defaultTimeout.String()}, fault...)
+	// With its defaults, chaos opens connections faster than a server accepts them while another lab shares two cores.
+	options := []string{"--limit", defaultTimeout.String(), "--interval", "50ms", "--timeout", "1s", "--threshold", "200ms"}
+	v, log, err := f.runChaos(t.Context(), options, fault...)
 	t.Logf("%s", log)
 	if err != nil {
 		t.Fatal(err)

@@ -220,7 +220,7 @@ func (f *fixture) restoreCluster(ctx context.Context, t *testing.T) error {
 // which no case changes, on any server that accepts it. Galera replicates the change.
 func (f *fixture) restoreAccounts(ctx context.Context) error {
 	const statements = `CREATE OR REPLACE USER root@localhost IDENTIFIED VIA mysql_native_password USING 'invalid' OR unix_socket;
-		GRANT ALL ON *.* TO root@localhost WITH GRANT OPTION; GRANT PROXY ON ''@'%' TO root@localhost WITH GRANT OPTION; DROP USER IF EXISTS admin@localhost`
+		GRANT ALL ON *.* TO root@localhost WITH GRANT OPTION; DROP USER IF EXISTS admin@localhost`
 	return lab.WaitFor(ctx, f.timeout, "a server that accepts the login of root", func(ctx context.Context) (string, bool) {
 		var failures []string
 		for _, node := range lab.NodeNames() {
