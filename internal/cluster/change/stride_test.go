@@ -1,6 +1,6 @@
-//go:build !slow
+//go:build !thorough
 
 package change
 
-// faultStride is the distance between two commands that get a fault. With -tags slow, each command gets one.
+// faultStride is the distance between two commands that get a fault. With -tags thorough, each command gets one.
 const faultStride = 7
