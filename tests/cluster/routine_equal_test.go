@@ -288,10 +288,11 @@ func testAutomaticTransfer(t *testing.T, f *fixture) {
 	holder, others := f.holder(t)
 	defer f.logRepairs(t, holder, time.Now())
 	f.runSQL(t, holder, "USE shop; CREATE TABLE stray ENGINE=MyISAM SELECT 7 AS id;"+
-		"SET old_mode = ''; CREATE TABLE u (name CHAR(9) CHARACTER SET utf8 PRIMARY KEY)")
+		"SET old_mode = ''; CREATE TABLE u (id INT PRIMARY KEY, name CHAR(9) CHARACTER SET utf8);"+
+		"INSERT INTO u VALUES (1, _utf8mb4 x'61F09F9880')")
 	f.waitStatusCommand(t, holder, others[1]+" differs from "+holder+" in the table shop.stray, the table shop.u", true)
 	f.waitEqual(t, "SELECT * FROM shop.stray", "7")
-	f.waitEqual(t, "SELECT CHARSET(MAX(name)) FROM shop.u", "utf8mb4")
+	f.waitEqual(t, "SELECT CHARSET(name), HEX(name) FROM shop.u", "utf8mb4\t61F09F9880")
 	f.waitHealthy(t, holder)
 	f.waitStatusCommand(t, holder, "differs from", false)
 	f.waitVote(t)

@@ -41,6 +41,11 @@ func (l *leader) explain(ctx context.Context, c Comparison, records map[string]e
 	if all := f.found.Objects(); d.reference != c.Reference || len(records) == 0 {
 		*d = duty{reference: c.Reference, columns: map[equality.Object][]string{}}
 	} else if len(c.Nodes) == len(h.Last.Nodes) {
+		for _, o := range all { // a client has corrected the definition, but not the rows that were written under it
+			if table := definitionOf(o); slices.Contains(d.objects, table) && !slices.Contains(all, table) {
+				d.objects = append(d.objects, o)
+			}
+		}
 		d.objects = slices.DeleteFunc(d.objects, func(o equality.Object) bool { return !slices.Contains(all, o) })
 	}
 	d.found = f.found

@@ -16,6 +16,7 @@ import (
 	"holdfast/internal/equality"
 	"holdfast/internal/mariadb"
 	"holdfast/internal/nodestate"
+	"holdfast/packaging"
 )
 
 const (
@@ -297,6 +298,29 @@ func TestMajorityIsWrong(t *testing.T) {
 	if records, _ := s.Records(s.Context()); records["db2"].From != "db1" || records["db3"].From != "db1" {
 		t.Errorf("the records are %v", records)
 	}
+}
+
+// TestOtherColumnTypes has DDL that succeeds everywhere, with a narrower column on the appliers.
+func TestOtherColumnTypes(t *testing.T) {
+	conversions := regexp.MustCompile(`(?m)^slave_type_conversions *= *(.*)`).FindStringSubmatch(packaging.OptionFile)
+	s := startServers(t, "--slave-type-conversions="+conversions[1])
+	s.serve()
+	s.awaitOn(ignores, "3")
+	s.settle("db1")
+	s.sql("db1", "SET old_mode = ''", "CREATE TABLE u (id INT PRIMARY KEY, name VARCHAR(9) CHARACTER SET utf8)",
+		"INSERT INTO u SELECT seq, 'a' FROM seq_1_to_3000", "INSERT INTO u VALUES (4000, _utf8mb4 x'61F09F9880')")
+	s.awaitOn("SELECT COUNT(*) FROM u", "3001")
+	s.await("the table is recorded", func() bool { return strings.Contains(s.attribute("db3", nodestate.Differs), `"u"`) })
+	s.awaitOn("SELECT HEX(name) FROM u WHERE id = 4000", "61F09F9880", "db1")
+
+	// The row is beyond the sample that follows each ALTER TABLE.
+	s.sql("db1", "ALTER TABLE u MODIFY name VARCHAR(9) CHARACTER SET utf8mb4")
+	s.await("the rows are recorded, or repaired", func() bool {
+		value, _ := s.try("db3", "root", "SELECT HEX(name) FROM u WHERE id = 4000")
+		isRows := func(o equality.Object) bool { return o.Kind == equality.Rows }
+		return value == "61F09F9880" || slices.ContainsFunc(equality.ParseRecord(s.attribute("db3", nodestate.Differs)).Objects, isRows)
+	})
+	s.await("a transfer has begun", func() bool { return s.attribute("db2", transferMark) != "" })
 }
 
 // TestFailures has DDL that fails on only some nodes. The node in the minority leaves.

@@ -172,6 +172,13 @@ func (l *leader) find(ctx context.Context, c Comparison, records map[string]equa
 		}
 	}
 	c.NewColumns = nil
+	for _, o := range changed { // a node with another type of a column has converted the rows that it has got meanwhile
+		if len(withoutRecorded([]equality.Object{o}, records)) == 0 && !slices.Contains(f.found.Objects(), o) {
+			if err := c.Rows(ctx, o, f.found); err != nil && !errors.Is(err, ErrChanging) {
+				return f, err
+			}
+		}
+	}
 	return f, l.addKnownRows(ctx, c, records, f, changed, len(c.Nodes) == len(h.Last.Nodes))
 }
 

@@ -34,7 +34,8 @@ var oldOptions = []string{"wsrep_on = OFF", "gtid_domain_id = 0", "server_id = 7
 
 // TestFollowing is one move. Each step uses the servers as the step before has left them.
 func TestFollowing(t *testing.T) {
-	node := []string{mariadbtest.StrictMode, "skip_name_resolve", "log_bin_trust_function_creators = ON", "event_scheduler = ON"}
+	node := []string{mariadbtest.StrictMode, "skip_name_resolve", "log_bin_trust_function_creators = ON", "event_scheduler = ON",
+		"slave_type_conversions = ALL_LOSSY,ALL_NON_LOSSY"}
 	m := &move{servers: servers{mariadbtest.Start(t, oldOptions...), mariadbtest.Start(t, node...)}}
 	m.peer, m.login = m.cluster.StartPeer(t, 1, node...), m.old.Directory+"/my.cnf"
 	m.old.Environment = []string{"TZ=XYZ-3"}
@@ -284,6 +285,7 @@ func (m *move) testStops(t *testing.T) {
 	}
 	for _, c := range [][4]string{
 		{"INSERT INTO later.own VALUES (1)", "INSERT INTO later.own VALUES (1)", "Duplicate entry", "DELETE FROM later.own"},
+		{"ALTER TABLE later.own MODIFY a TINYINT", "INSERT INTO later.own VALUES (300)", "cannot be converted", "ALTER TABLE later.own MODIFY a INT"},
 		{"DO 1", "INSERT INTO later.large VALUES (0, REPEAT('x', 13e6))", "raise max_allowed_packet", "SET GLOBAL max_allowed_packet = 64 << 20"},
 	} {
 		m.cluster.Query(t, c[0])

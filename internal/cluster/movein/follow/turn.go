@@ -56,6 +56,12 @@ func (f Follower) Take(ctx context.Context, isFree func(node string) bool) (*Tur
 		return nil, err
 	}
 	t := &Turn{Follower: f, conn: conn}
+	// A row of the old server must stop the following if it does not fit. The variable has no value for one session. The nodes
+	// need it to keep the writer's rows, but for that a majority is enough.
+	if err := conn.Exec(ctx, "SET GLOBAL slave_type_conversions = ''"); err != nil {
+		conn.Close()
+		return nil, fmt.Errorf("forbid conversions of the old server's rows: %w", err)
+	}
 	t.row, err = change(ctx, conn, func(s *State) error {
 		if s.IsStopped {
 			return fmt.Errorf("the following has stopped: %s", s.Error)
