@@ -30,6 +30,7 @@ func table() []row {
 		scenario("migrate-absent-keys", long, testMigrateAbsentKeys),
 		scenario("migrate-old-values", long, testMigrateOldValues),
 		scenario("production", long, testProduction),
+		scenario("first-application", long, testFirstApplication),
 		scenario("old-cluster-sizes", long, testOldClusterGetsSizes),
 		scenario("proxy-moves", long, testProxyMoves),
 		scenario("proxy-moves-old-nodes", long, testProxyMovesOfOldNodes),
