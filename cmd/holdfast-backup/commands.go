@@ -42,9 +42,10 @@ previous proven backup, and the result is compared with the new backup. If this
 fails, the exit status is 1, but the backup stays proven. Without room for the
 replay, the exit status is 3.
 
-The node whose turn it is also prints the problems that "holdfast-backup status"
-would print, and then exits with 1. The other nodes exit with 0. With --now or
---here, the exit status is 1 if this node cannot make the backup.
+The node that is chosen to make the backups also prints the problems that
+"holdfast-backup status" would print, and then exits with 1. The other nodes
+exit with 0. With --now or --here, the exit status is 1 if this node cannot make
+the backup.
 
 Afterwards, old backups are deleted. The newest proven chains are kept, however
 old they are; see KEEP_CHAINS in holdfast-backup(8).

@@ -214,7 +214,7 @@ cluster to DATADIR.TIME. On the first of the other nodes, it makes the new node
 a member, and waits until its server is promoted. On the remaining nodes, it
 writes the new address into the option file.
 
-It changes only the list of nodes and the fence device of NODE; setup applies
+It changes only the list of nodes and the fence device of NODE; migrate applies
 other settings. It fails if a server is not promoted, or another change runs.`,
 	})
 }

@@ -68,8 +68,8 @@ func prepareCommand() *cobra.Command {
 	return a.define(&cobra.Command{
 		Use:   "prepare [OPTION...]",
 		Short: "configure MariaDB on this node; run it on every node",
-		Long: `Prepares this node for the cluster. Run it on every node before setup, and after
-a change of a setting of the servers.
+		Long: `Prepares this node for the cluster. Run it on every node before setup. In a
+running cluster, migrate runs it for you.
 
 It removes the one-node cluster of Debian's package corosync, but fails on a
 machine that belongs to another cluster. It disables mariadb.service, and stops
