@@ -373,6 +373,7 @@ func (f *fakeServer) IsHelperRunning(context.Context) (bool, error) {
 func (f *fakeServer) StartError(context.Context) string { return f.n.startError }
 
 func (f *fakeServer) HasLateView(context.Context, service.Options) bool { return f.n.hasLateView }
+func (f *fakeServer) HasLoggedLostVoteOnDDL(context.Context) bool       { return f.n.hasLostOnDDL }
 func (f *fakeServer) HasLoggedLostVote(context.Context) bool            { return f.n.hasLostVote }
 func (f *fakeServer) HasLoggedIOError(context.Context) bool             { return f.n.hasIOError }
 func (f *fakeServer) FindRestartSetting(context.Context) string         { return f.n.restartFile }

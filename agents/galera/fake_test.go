@@ -133,6 +133,7 @@ type fakeNode struct {
 	appliers       int       // wsrep_slave_threads
 	cacheOverflow  int64
 	hasLostVote    bool // in its log
+	hasLostOnDDL   bool
 	hasIOError     bool // in its log
 
 	// Joining

@@ -59,6 +59,20 @@ func TestOutvotedNodeWithoutSpace(t *testing.T) {
 	s.checkAllPromoted()
 }
 
+func TestNodeOutvotedOnDDLNeedsNoSpace(t *testing.T) {
+	s, n := outvote(t)
+	n.hasLostOnDDL, n.asideError = true, "/var/lib/mysql needs 500000 MB more space"
+	s.permanent["db3"]["holdfast-differs"] = "{}"
+	s.runPacemaker()
+	s.runPacemaker()
+	if n.running {
+		t.Fatalf("a node that was known to differ has lost its data:\n%s", s)
+	}
+	delete(s.permanent["db3"], "holdfast-differs")
+	s.runPacemaker()
+	s.checkAllPromoted()
+}
+
 func TestOutvotedNodeWinsNoElection(t *testing.T) {
 	s, n := outvote(t)
 	own := n.innodb

@@ -189,6 +189,7 @@ func testVoteOnDDL(t *testing.T, f *fixture) {
 		f.waitVote(t)
 	}
 	f.checkExit(t, holder, 0, "holdfast-cluster compare", "the nodes have the same definitions, accounts and rows")
+	must(t, f.runOnAllNodes(t.Context(), "test", "!", "-e", "/var/lib/mysql/.holdfast-inconsistent.sst")) // copies would fill the disks
 	f.runSQL(t, holder, "DROP DATABASE shop; DROP USER shop")
 	f.removeOldData(t)
 }

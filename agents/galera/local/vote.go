@@ -60,5 +60,5 @@ func (n *Node) RecordInconsistent(ctx context.Context, records resource.Records)
 
 // InconsistentError returns the error of a monitor that finds an outvoted server.
 func (n *Node) InconsistentError() error {
-	return ocf.Errorf(ocf.ErrGeneric, "%s is inconsistent: its data differed, and the other nodes outvoted it; it sets them aside and joins with an SST", n.Name)
+	return ocf.Errorf(ocf.ErrGeneric, "%s is inconsistent: its data differed, and the other nodes outvoted it; it joins again with an SST", n.Name)
 }

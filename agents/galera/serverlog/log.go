@@ -47,6 +47,11 @@ func (l Log) HasLoggedIOError(ctx context.Context) bool { return l.hasLogged(ctx
 // HasLoggedLostVote reports whether the last server has logged that the other nodes outvoted it.
 func (l Log) HasLoggedLostVote(ctx context.Context) bool { return l.hasLogged(ctx, hasLostVote) }
 
+// HasLoggedLostVoteOnDDL reports whether they did so for DDL, and not because its rows were different.
+func (l Log) HasLoggedLostVoteOnDDL(ctx context.Context) bool {
+	return l.hasLogged(ctx, hasLostVoteOnDDL)
+}
+
 // hasLogged reports whether the last lines of the last server meet a condition, also after a reboot.
 func (l Log) hasLogged(ctx context.Context, condition func(log string) bool) bool {
 	for log := range l.logs(ctx, time.Unix(0, 0)) {

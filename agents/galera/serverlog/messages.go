@@ -89,6 +89,15 @@ func hasIOError(log string) bool {
 	return regexp.MustCompile(`(?i)\[ERROR\] Slave SQL: .*(error_code: (1021|1024|1026|1114)|(errno:|errcode:|got error) (5|28|30|122))\b`).MatchString(log)
 }
 
+// hasLostVoteOnDDL reports whether the last vote was lost for errors that rows cannot cause: a missing privilege, a time limit,
+// a temporary file, a table that the session has not locked, or its system_versioning_alter_history.
+func hasLostVoteOnDDL(log string) bool {
+	votes := regexp.MustCompile(`(?m)^[-\d :]+\[Note\] WSREP: Member .* initiates vote on [-0-9a-f]+:\d+,[0-9a-f]+: (.*)`)
+	all := votes.FindAllStringSubmatch(log, -1)
+	onlyOfDDL := regexp.MustCompile(`^( Error_code: (1044|1142|1143|1227|1370|1419|1698|1969|1878|1099|1100|1192|4119);)+$`)
+	return hasLostVote(log) && len(all) > 0 && onlyOfDDL.MatchString(all[len(all)-1][1])
+}
+
 // hasLostVote reports whether a log has Galera's message of a lost vote, after a failed or a successful write
 // (process_apply_error and process_vote in galera/src/replicator_smm.cpp).
 func hasLostVote(log string) bool {

@@ -112,6 +112,8 @@ type ServerLog interface {
 	StartError(ctx context.Context) string
 	// HasLoggedLostVote reports whether the last server has logged that the other nodes outvoted it.
 	HasLoggedLostVote(ctx context.Context) bool
+	// HasLoggedLostVoteOnDDL reports whether they did so for DDL, and not because its rows were different.
+	HasLoggedLostVoteOnDDL(ctx context.Context) bool
 	// HasLoggedIOError reports whether the server has logged that it could not apply a write-set because of its disk.
 	HasLoggedIOError(ctx context.Context) bool
 }

@@ -108,14 +108,8 @@ func prepareDirectory(n *local.Node, path, remedy string) error {
 // setAsideInconsistentData prepares an outvoted node to join the cluster of peer with an SST: it sets the data aside, and
 // deletes the record of the vote. Its error is the message for pcs status.
 func setAsideInconsistentData(ctx context.Context, n *local.Node, records resource.Records, peer string) error {
-	directory, err := n.Files.SetAside(ctx, n.Aside(records.LostVote()))
-	switch {
-	case err == nil:
-		n.Log.Warn("joining with an SST, because this node was outvoted; its former data are kept", "old_data", directory)
-	case n.OverwriteInconsistent:
-		n.Log.Warn("an SST overwrites the data of this node, because it was outvoted and overwrite_inconsistent is set", "not_kept_because", err)
-	default:
-		return fmt.Errorf("inconsistent data cannot be kept: %w; add space, or set overwrite_inconsistent", err)
+	if err := keepInconsistentData(ctx, n, records); err != nil {
+		return err
 	}
 	if err := prepareDirectories(n); err != nil {
 		return err
@@ -126,6 +120,25 @@ func setAsideInconsistentData(ctx context.Context, n *local.Node, records resour
 		}
 	}
 	return n.Cluster.DeletePermanent(ctx, n.Name, n.CIB.Own().Name(nodestate.Inconsistent))
+}
+
+// keepInconsistentData moves the data away, unless the vote was on DDL. The node then has no row that the others lack, and
+// copies would let a client's mistake keep it down, or fill its disk.
+func keepInconsistentData(ctx context.Context, n *local.Node, records resource.Records) error {
+	if records.Permanent[n.Name][nodestate.Differs] == "" && n.ServerLog.HasLoggedLostVoteOnDDL(ctx) {
+		n.Log.Warn("an SST overwrites the data of this node, because it was outvoted on DDL")
+		return nil
+	}
+	directory, err := n.Files.SetAside(ctx, n.Aside(records.LostVote()))
+	switch {
+	case err == nil:
+		n.Log.Warn("joining with an SST, because this node was outvoted; its former data are kept", "old_data", directory)
+	case n.OverwriteInconsistent:
+		n.Log.Warn("an SST overwrites the data of this node, because it was outvoted and overwrite_inconsistent is set", "not_kept_because", err)
+	default:
+		return fmt.Errorf("inconsistent data cannot be kept: %w; add space, or set overwrite_inconsistent", err)
+	}
+	return nil
 }
 
 // moveData renames datadir and moves the binary logs, so that the node joins with an SST, and reports whether it did.
