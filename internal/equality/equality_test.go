@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -214,5 +215,17 @@ func TestHasRefused(t *testing.T) {
 		"15 [Warning] WSREP: Ignoring error 'Disk full' on query. Default database: 'app'. Query: 'create view v as select 1', Error_code: 1021\n"
 	if !HasRefused(log, Object{Trigger, "app", "tr"}) || HasRefused(log, Object{View, "app", "v"}) || HasRefused(log, Object{Trigger, "o", "tr"}) {
 		t.Error("only the trigger app.tr was refused")
+	}
+}
+
+func TestAttributesAreASCII(t *testing.T) {
+	record := NewRecord("db1", []Object{{Kind: Table, Database: "größe", Name: "a\uffff😀"}})
+	for _, text := range []string{record.Format(), FormatNotice(time.Now(), record.Describe("db2"))} {
+		if strings.ContainsFunc(text, func(r rune) bool { return r < ' ' || r > '~' }) {
+			t.Errorf("%q is not printable ASCII", text)
+		}
+	}
+	if got := ParseRecord(record.Format()); !slices.Equal(got.Objects, record.Objects) {
+		t.Errorf("got %v, want %v", got, record)
 	}
 }

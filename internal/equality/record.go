@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"time"
+	"unicode/utf16"
 
 	"holdfast/internal/sqltext"
 )
@@ -86,7 +87,20 @@ func (r Record) Format() string {
 		return ""
 	}
 	text, _ := json.Marshal(r) // it has only plain values
-	return string(text)
+	return escape(string(text))
+}
+
+// escape leaves only ASCII, in the notation of JSON. Pacemaker 2 garbles other bytes, and XML forbids some characters of names.
+func escape(text string) string {
+	var escaped strings.Builder
+	for _, unit := range utf16.Encode([]rune(text)) {
+		if unit < ' ' || unit > '~' {
+			fmt.Fprintf(&escaped, `\u%04x`, unit)
+		} else {
+			escaped.WriteRune(rune(unit))
+		}
+	}
+	return escaped.String()
 }
 
 // Describe returns a clause about the node that has the record.
@@ -120,7 +134,7 @@ const NoticeTime = 10 * time.Minute
 
 // FormatNotice returns the value of a node attribute that has a text for [NoticeTime].
 func FormatNotice(now time.Time, text string) string {
-	return now.UTC().Format(time.RFC3339) + " " + text
+	return now.UTC().Format(time.RFC3339) + " " + escape(text)
 }
 
 // ReadNotice returns the text of a notice that is younger than age, or "".

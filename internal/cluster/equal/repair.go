@@ -117,6 +117,9 @@ func (c Comparison) repairDefaults(ctx context.Context, o equality.Object) (isCh
 	}
 	for column, value := range reference {
 		if slices.ContainsFunc(c.Nodes, func(node string) bool { return answers[node].Values[column] != value }) {
+			if strings.Contains(value, "?") { // the server prints this for binary values, and for characters of four bytes
+				return false, nil
+			}
 			r.Columns = append(r.Columns, column)
 		}
 	}
