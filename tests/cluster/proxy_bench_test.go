@@ -43,8 +43,7 @@ type proxyBench struct {
 	dir string // the working directory of sysbench
 }
 
-// testProxyBench measures the speed and the memory of the proxy, and prints them beside their goals. A missed goal does
-// not fail the test, because the machine may be busy.
+// testProxyBench measures the speed and the memory of the proxy. It asserts no figure, because the machine may be busy.
 func testProxyBench(t *testing.T) {
 	b := proxyBench{newRoutineFixture(t, 1), t.TempDir()}
 	b.startProxy(t, proxyAddress, "--metrics", proxyMetricsAddress)
@@ -73,19 +72,17 @@ func testProxyBench(t *testing.T) {
 	ratio := func(proxy, other float64) string {
 		return fmt.Sprintf("%.2f times (%.0f and %.0f a second)", proxy/other, proxy, other)
 	}
-	table := "| | measured | goal |\n|---|---|---|\n" +
-		fmt.Sprintf("| point reads, against HAProxy in TCP mode with TLS | %s | 0.9 or more |\n", ratio(reads[0], reads[1])) +
-		fmt.Sprintf("| read-write transactions, against a direct connection with TLS | %s | 0.9 or more |\n", ratio(writes[0],
-			writes[1])) +
-		fmt.Sprintf("| the same, against one without TLS | %s | |\n", ratio(writes[0], writes[2])) +
-		fmt.Sprintf("| upserts with autocommit, against a direct connection with TLS | %s | 0.9 or more |\n", ratio(upserts[0],
-			upserts[1])) +
-		fmt.Sprintf("| connect, read, close, against a direct connection with TLS | %s | 4 or more |\n", ratio(connects[0], connects[1])) +
-		fmt.Sprintf("| the same, against one without TLS | %s | |\n", ratio(connects[0], connects[2])) +
-		fmt.Sprintf("| longest wait: server killed | %s s | 0.45 s |\n", strings.Join(kills, ", ")) +
-		fmt.Sprintf("| longest wait: power cut | %s s | 0.8 s |\n", strings.Join(powerCuts, ", ")) +
-		fmt.Sprintf("| %d idle sessions: memory of the proxy | %.0f MB | 50 MB |\n", idleSessions, megabytes) +
-		fmt.Sprintf("| %d idle sessions: from a kill until each has read a row | %.2f s | 1.5 s |\n", idleSessions, usable.Seconds())
+	table := "| | measured |\n|---|---|\n" +
+		fmt.Sprintf("| point reads, against HAProxy in TCP mode with TLS | %s |\n", ratio(reads[0], reads[1])) +
+		fmt.Sprintf("| read-write transactions, against a direct connection with TLS | %s |\n", ratio(writes[0], writes[1])) +
+		fmt.Sprintf("| the same, against one without TLS | %s |\n", ratio(writes[0], writes[2])) +
+		fmt.Sprintf("| upserts with autocommit, against a direct connection with TLS | %s |\n", ratio(upserts[0], upserts[1])) +
+		fmt.Sprintf("| connect, read, close, against a direct connection with TLS | %s |\n", ratio(connects[0], connects[1])) +
+		fmt.Sprintf("| the same, against one without TLS | %s |\n", ratio(connects[0], connects[2])) +
+		fmt.Sprintf("| longest wait: server killed | %s s |\n", strings.Join(kills, ", ")) +
+		fmt.Sprintf("| longest wait: power cut | %s s |\n", strings.Join(powerCuts, ", ")) +
+		fmt.Sprintf("| %d idle sessions: memory of the proxy | %.0f MB |\n", idleSessions, megabytes) +
+		fmt.Sprintf("| %d idle sessions: from a kill until each has read a row | %.2f s |\n", idleSessions, usable.Seconds())
 	fmt.Print("\n" + table + "\n")
 	publish(t, "proxy", "bench-proxy", "\n"+table+"\n")
 }

@@ -31,7 +31,7 @@ func (f *fixture) installAsInHandbook(t *testing.T, node string) {
 		}
 	}
 	f.run(t, node, "dpkg", "--purge", "holdfast-cluster", "holdfast-agents")
-	for line := range strings.Lines(findCommands(t, "handbook.md", "apt install")) {
+	for line := range strings.Lines(findCommands(t, "first-application.md", "apt install ./holdfast-agents")) {
 		switch program, _, _ := strings.Cut(line, " "); program {
 		case "passwd":
 		case "editor":
