@@ -28,7 +28,7 @@ type LogState struct {
 }
 
 // errOutvoted means that the logs may end with transactions that the cluster does not have.
-var errOutvoted = errors.New("the data of this node do not belong to the cluster any more, as after a vote, so its binary logs can have rejected transactions; run the command again when the server is synced")
+var errOutvoted = errors.New("the data of this node do not belong to the cluster any more, as after it was outvoted, so its binary logs can have rejected transactions; run the command again when the server is synced")
 
 // logQuery reads the seqno before the GTIDs, so that each transaction with a higher number has a higher seqno.
 // @@gtid_binlog_pos lags behind Galera's counter after a transaction that the server has not logged.
