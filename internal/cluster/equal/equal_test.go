@@ -12,6 +12,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"holdfast/internal/equality"
 	"holdfast/internal/mariadb"
@@ -321,6 +322,33 @@ func TestOtherColumnTypes(t *testing.T) {
 		return value == "61F09F9880" || slices.ContainsFunc(equality.ParseRecord(s.attribute("db3", nodestate.Differs)).Objects, isRows)
 	})
 	s.await("a transfer has begun", func() bool { return s.attribute("db2", transferMark) != "" })
+}
+
+// TestManyTables creates and alters 5,000 tables while the service compares. Then it must still find one that differs.
+func TestManyTables(t *testing.T) {
+	s := startServers(t)
+	s.Say = func(message string) {
+		if t.Log(message); strings.Contains(message, "differs") && !strings.Contains(message, "app.t4711") {
+			t.Error("this is a false alarm")
+		}
+	}
+	s.serve()
+	s.awaitOn(ignores, "3")
+	var statements []string
+	for i := range 5000 {
+		statements = append(statements, fmt.Sprintf("CREATE TABLE t%d (id INT AUTO_INCREMENT PRIMARY KEY, v INT)", i))
+		if i%50 == 0 {
+			statements = append(statements, fmt.Sprintf("INSERT INTO t%d (v) VALUES (1)", i), fmt.Sprintf("ALTER TABLE t%d ADD w INT", i))
+		}
+	}
+	s.sql("db1", statements...)
+	s.settle("db1")
+	s.awaitNoRecords()
+	s.awaitOn(ignores, "3")
+	began := time.Now()
+	s.sql("db2", local, "ALTER TABLE t4711 ADD w INT")
+	s.await("the difference is recorded", func() bool { return strings.Contains(s.attribute("db2", nodestate.Differs), `"t4711"`) })
+	t.Log("known after", time.Since(began))
 }
 
 // TestFailures has DDL that fails on only some nodes. The node in the minority leaves.
