@@ -316,11 +316,7 @@ func TestOtherColumnTypes(t *testing.T) {
 
 	// The row is beyond the sample that follows each ALTER TABLE.
 	s.sql("db1", "ALTER TABLE u MODIFY name VARCHAR(9) CHARACTER SET utf8mb4")
-	s.await("the rows are recorded, or repaired", func() bool {
-		value, _ := s.try("db3", "root", "SELECT HEX(name) FROM u WHERE id = 4000")
-		isRows := func(o equality.Object) bool { return o.Kind == equality.Rows }
-		return value == "61F09F9880" || slices.ContainsFunc(equality.ParseRecord(s.attribute("db3", nodestate.Differs)).Objects, isRows)
-	})
+	s.await("the rows are recorded", func() bool { return strings.Contains(s.attribute("db3", nodestate.Differs), equality.Rows) })
 	s.await("a transfer has begun", func() bool { return s.attribute("db2", transferMark) != "" })
 }
 

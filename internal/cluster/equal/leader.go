@@ -172,11 +172,13 @@ func (l *leader) find(ctx context.Context, c Comparison, records map[string]equa
 		}
 	}
 	c.NewColumns = nil
-	for _, o := range changed { // a node with another type of a column has converted the rows that it has got meanwhile
-		if len(withoutRecorded([]equality.Object{o}, records)) == 0 && !slices.Contains(f.found.Objects(), o) {
-			if err := c.Rows(ctx, o, f.found); err != nil && !errors.Is(err, ErrChanging) {
-				return f, err
-			}
+	if l.comparedView == f.pulses[l.Name].View { // else a transfer may have replaced the rows, too
+		tables, isOther := Differences{}, func(o equality.Object) bool { return o.Kind != equality.Table }
+		for _, node := range c.Nodes {
+			tables[node] = slices.DeleteFunc(slices.Clone(records[node].Objects), isOther)
+		}
+		if err := c.addRows(ctx, tables.Objects(), f.found); err != nil && !errors.Is(err, ErrChanging) {
+			return f, err
 		}
 	}
 	return f, l.addKnownRows(ctx, c, records, f, changed, len(c.Nodes) == len(h.Last.Nodes))

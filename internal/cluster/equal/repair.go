@@ -12,19 +12,34 @@ import (
 	"holdfast/internal/equality"
 )
 
-// Recheck compares the definitions, and all rows of those objects that are rows.
+// Recheck compares the definitions, and the rows of some objects as [Comparison.addRows] does.
 func (c Comparison) Recheck(ctx context.Context, objects []equality.Object) (Differences, map[string]equality.Pulse, error) {
 	found, pulses, err := c.Definitions(ctx)
-	var tables []equality.Object
-	if err == nil && slices.ContainsFunc(objects, func(o equality.Object) bool { return o.Kind == equality.Rows }) {
-		tables, err = c.Tables(ctx)
+	if err == nil {
+		err = c.addRows(ctx, objects, found)
 	}
+	return found, pulses, err
+}
+
+// addRows compares all rows of those objects that are rows, and of the tables among them whose definition is equal again. A node
+// with another type of a column has converted the rows that it has received meanwhile.
+func (c Comparison) addRows(ctx context.Context, objects []equality.Object, found Differences) error {
+	var wanted []equality.Object
+	for _, o := range objects {
+		if o.Kind == equality.Rows || o.Kind == equality.Table && !slices.Contains(found.Objects(), o) {
+			wanted = append(wanted, definitionOf(o))
+		}
+	}
+	if wanted == nil {
+		return nil
+	}
+	tables, err := c.Tables(ctx)
 	for _, table := range tables {
-		if table.Kind = equality.Rows; err == nil && slices.Contains(objects, table) {
+		if err == nil && slices.Contains(wanted, table) {
 			err = c.Rows(ctx, table, found)
 		}
 	}
-	return found, pulses, err
+	return err
 }
 
 // RepairWithStatements gives all nodes the views, triggers, defaults and values of the reference, with replicated
