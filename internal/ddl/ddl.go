@@ -162,12 +162,16 @@ var (
 	// carried are the variables that change the result of DDL, and that the other nodes get only in its text.
 	carried = []string{ //nolint:gochecknoglobals // a constant
 		"system_versioning_alter_history", "innodb_strict_mode", "innodb_compression_default", "time_zone",
-		"div_precision_increment", "default_week_format", "lc_time_names", "sql_notes", "old_mode", "max_statement_time",
-		"max_error_count", "note_verbosity", // the vote compares all notes of a statement that fails
+		"div_precision_increment", "default_week_format", "lc_time_names", "old_mode", "max_statement_time",
+		"max_error_count", "note_verbosity", "sql_notes", // the vote compares all notes of a statement that fails
 	}
 	plainValue = regexp.MustCompile(`^[\w+:/,.-]*$`)
 	number     = regexp.MustCompile(`^[\d.]+$`)
 )
+
+// withoutNotes stands for any value of sql_notes. MariaDB 11.8 warns of that variable, on the appliers once more than on the
+// client's node, and the vote compares the warnings of a statement that fails.
+const withoutNotes = "note_verbosity = ''"
 
 // readSettings returns the assignments that give each node the settings of the session. own are those of the statement.
 func (g *guard) readSettings(s, own sqltext.Tokens) (settings []string, err error) {
@@ -214,6 +218,8 @@ func (g *guard) readSettings(s, own sqltext.Tokens) (settings []string, err erro
 				settings = append(settings, name+" = "+value)
 			}
 		case value == global:
+		case name == "sql_notes":
+			settings = append(settings, withoutNotes)
 		case name == "old_mode": // the server has parsed the statement before it sets a variable
 			const flag = "UTF8_IS_UTF8MB3"
 			if strings.Contains(value, flag) != strings.Contains(global, flag) && slices.ContainsFunc(s, isPlainUTF8) {

@@ -69,6 +69,8 @@ func TestGuard(t *testing.T) {
 			"@@innodb_strict_mode": "1"},
 			want: "SET STATEMENT system_versioning_alter_history = 'KEEP', innodb_strict_mode = 1 FOR ALTER TABLE t ADD a INT"},
 		{in: "SET STATEMENT time_zone='+01:00' FOR ALTER TABLE t FORCE", settings: map[string]string{"@@time_zone": "+05:00"}},
+		{in: "ALTER TABLE t FORCE", settings: map[string]string{"@@sql_notes": "1"},
+			want: "SET STATEMENT note_verbosity = '' FOR ALTER TABLE t FORCE"},
 		{in: "CREATE TABLE u (a TEXT) CHARSET utf8", settings: map[string]string{"@@old_mode": "ZERO_DATE_TIME_CAST"},
 			want: "refused: utf8mb4"},
 

@@ -40,7 +40,11 @@ func (c *Script) Prefix(s sqltext.Tokens) string {
 	for _, name := range slices.Sorted(maps.Keys(c.settings)) {
 		// Each dump also switches the notes off. They count in the vote on a statement that fails, which a dump's own do not.
 		isNotes := name == "sql_notes" || name == "note_verbosity"
-		if name == "time_zone" && hasZone || name != "time_zone" && (!isNotes || isAlter && s.Index("KEYS") < 0) {
+		switch {
+		case name == "time_zone" && !hasZone, isNotes && (!isAlter || s.Index("KEYS") >= 0):
+		case name == "sql_notes":
+			settings = append(settings, withoutNotes)
+		default:
 			settings = append(settings, name+" = "+c.settings[name])
 		}
 	}
