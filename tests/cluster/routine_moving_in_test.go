@@ -26,8 +26,8 @@ const oldServerScript = `dir=/var/tmp/old-server
 mariadb-install-db --no-defaults --datadir=$dir --user=mysql --skip-test-db >/dev/null
 systemd-run --quiet --unit=old-server mariadbd --no-defaults --datadir=$dir --user=mysql --socket=$dir/socket \
 	--bind-address=127.0.0.1 --port=3307 --skip-name-resolve --skip-ssl --log-bin --server-id=7 --innodb-buffer-pool-size=32M
-until mariadb --socket=$dir/socket -e 'DO 1' 2>/dev/null; do sleep 0.2; done
-mariadb --socket=$dir/socket --comments --default-character-set=utf8mb4 <<'SQL'
+until mariadb --skip-ssl --socket=$dir/socket -e 'DO 1' 2>/dev/null; do sleep 0.2; done
+mariadb --skip-ssl --socket=$dir/socket --comments --default-character-set=utf8mb4 <<'SQL'
 CREATE USER admin@'127.0.0.1' IDENTIFIED BY 'the password';
 GRANT ALL ON *.* TO admin@'127.0.0.1' WITH GRANT OPTION;
 ALTER USER root@localhost IDENTIFIED VIA unix_socket OR mysql_native_password USING PASSWORD('old');
