@@ -229,3 +229,11 @@ func TestAttributesAreASCII(t *testing.T) {
 		t.Errorf("got %v, want %v", got, record)
 	}
 }
+
+func TestLastFailure(t *testing.T) {
+	const failure = " [Warning] WSREP: Ignoring error 'Duplicate column name 'id'' on query. Default database: 'a'.\n"
+	log := "2027-01-09  8:41:04 6" + failure + "2027-01-09  9:41:06 1357" + failure + "2027-01-09  9:41:10 0 [Note] WSREP: Synced\n"
+	if got, want := LastFailure(log), time.Date(2027, 1, 9, 9, 41, 6, 0, time.Local); !got.Equal(want) || !LastFailure("").IsZero() {
+		t.Errorf("got %v, want %v", got, want)
+	}
+}

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"holdfast/internal/sqltext"
 )
@@ -87,6 +88,16 @@ func HasRefused(log string, o Object) bool {
 		defined, _, _ := DefinedObject(m[2], m[1])
 		return defined == o && Ballot{Errors: []int{code}}.IsDenied()
 	})
+}
+
+var failedLine = regexp.MustCompile(`(?m)^(\d{4}-\d\d-\d\d +\d+:\d\d:\d\d) +\d+ \[Warning\] WSREP: Ignoring error `)
+
+// LastFailure returns when DDL has last failed on a server while the vote was off; zero if its log has no such line.
+func LastFailure(log string) (last time.Time) {
+	for _, m := range failedLine.FindAllStringSubmatch(log, -1) {
+		last, _ = time.ParseInLocation(time.DateTime, strings.Join(strings.Fields(m[1]), " "), time.Local) // then it is zero
+	}
+	return last
 }
 
 // DefinedObject returns the trigger or the view that a statement of the binary log defines, and whether it can have

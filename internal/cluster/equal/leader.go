@@ -70,6 +70,12 @@ func (l *leader) switchVote(ctx context.Context, h *equality.History, nodes []st
 	case h.MustEndVote(l.Name):
 		state, err = "off", l.endVote(ctx, h.Last.Nodes, h.DesyncedWithoutDDL())
 	case h.CanBeginVote(l.Name) && l.comparedView == h.Last.Pulses[l.Name].View && !h.IsComparisonDue():
+		// A client often repeats DDL that has failed. If it does so while the servers switch, it costs a node.
+		log, _ := l.Node.ReadLog(ctx) // without the log, only that risk remains
+		if age := time.Since(equality.LastFailure(log)); age >= 0 && age < l.Patience/2 {
+			l.nextVote = time.Now().Add(l.Patience/2 - age)
+			return false, nil
+		}
 		err = l.beginVote(ctx, nodes)
 	default:
 		return false, nil
