@@ -285,7 +285,8 @@ func (m *move) testStops(t *testing.T) {
 	}
 	for _, c := range [][4]string{
 		{"INSERT INTO later.own VALUES (1)", "INSERT INTO later.own VALUES (1)", "Duplicate entry", "DELETE FROM later.own"},
-		{"ALTER TABLE later.own MODIFY a TINYINT", "INSERT INTO later.own VALUES (300)", "cannot be converted", "ALTER TABLE later.own MODIFY a INT"},
+		{"ALTER TABLE later.own MODIFY a TINYINT", "INSERT INTO later.own VALUES (300)", "apply the rows",
+			"ALTER TABLE later.own MODIFY a INT"},
 		{"DO 1", "INSERT INTO later.large VALUES (0, REPEAT('x', 13e6))", "raise max_allowed_packet", "SET GLOBAL max_allowed_packet = 64 << 20"},
 	} {
 		m.cluster.Query(t, c[0])
@@ -298,7 +299,7 @@ func (m *move) testStops(t *testing.T) {
 		}
 		m.checkFollowed(t, "busy")
 	}
-	m.old.Query(t, "DELETE FROM later.large")
+	m.old.Query(t, "DELETE FROM later.large; DELETE FROM later.own WHERE a = 300")
 }
 
 func (m *move) testOtherLogs(t *testing.T) {
