@@ -108,7 +108,7 @@ func prepareDirectory(n *local.Node, path, remedy string) error {
 // setAsideInconsistentData prepares an outvoted node to join the cluster of peer with an SST: it sets the data aside, and
 // deletes the record of the vote. Its error is the message for pcs status.
 func setAsideInconsistentData(ctx context.Context, n *local.Node, records resource.Records, peer string) error {
-	if err := keepInconsistentData(ctx, n, records); err != nil {
+	if err := setAsideUnlessOutvotedOnDDL(ctx, n, records); err != nil {
 		return err
 	}
 	if err := prepareDirectories(n); err != nil {
@@ -122,9 +122,9 @@ func setAsideInconsistentData(ctx context.Context, n *local.Node, records resour
 	return n.Cluster.DeletePermanent(ctx, n.Name, n.CIB.Own().Name(nodestate.Inconsistent))
 }
 
-// keepInconsistentData moves the data away, unless the vote was on DDL. The node then has no row that the others lack, and
+// setAsideUnlessOutvotedOnDDL keeps no copy after a vote on DDL. The node then has no row that the others lack, and
 // copies would let a client's mistake keep it down, or fill its disk.
-func keepInconsistentData(ctx context.Context, n *local.Node, records resource.Records) error {
+func setAsideUnlessOutvotedOnDDL(ctx context.Context, n *local.Node, records resource.Records) error {
 	if records.Permanent[n.Name][nodestate.Differs] == "" && n.ServerLog.HasLoggedLostVoteOnDDL(ctx) {
 		n.Log.Warn("an SST overwrites the data of this node, because it was outvoted on DDL")
 		return nil
