@@ -179,11 +179,12 @@ func (l *leader) find(ctx context.Context, c Comparison, records map[string]equa
 	}
 	c.NewColumns = nil
 	if l.comparedView == f.pulses[l.Name].View { // else a transfer may have replaced the rows, too
-		tables, isOther := Differences{}, func(o equality.Object) bool { return o.Kind != equality.Table }
+		var tables []equality.Object
 		for _, node := range c.Nodes {
-			tables[node] = slices.DeleteFunc(slices.Clone(records[node].Objects), isOther)
+			tables = append(tables, records[node].Objects...)
 		}
-		if err := c.addRows(ctx, tables.Objects(), f.found); err != nil && !errors.Is(err, ErrChanging) {
+		tables = slices.DeleteFunc(tables, func(o equality.Object) bool { return o.Kind != equality.Table })
+		if err := c.addRows(ctx, tables, f.found); err != nil && !errors.Is(err, ErrChanging) {
 			return f, err
 		}
 	}

@@ -25,8 +25,9 @@ func (c Comparison) Recheck(ctx context.Context, objects []equality.Object) (Dif
 // with another type of a column has converted the rows that it has received meanwhile.
 func (c Comparison) addRows(ctx context.Context, objects []equality.Object, found Differences) error {
 	var wanted []equality.Object
+	differing := found.Objects()
 	for _, o := range objects {
-		if o.Kind == equality.Rows || o.Kind == equality.Table && !slices.Contains(found.Objects(), o) {
+		if o.Kind == equality.Rows || o.Kind == equality.Table && !slices.Contains(differing, o) {
 			wanted = append(wanted, definitionOf(o))
 		}
 	}
