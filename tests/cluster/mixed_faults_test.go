@@ -43,7 +43,7 @@ func testMixedFaults(t *testing.T) {
 		t.Fatalf("build the clients: %v\n%s", err, out)
 	}
 	f := startDefaultLab(t)
-	f.runSQL(t, "db1", mixed.CreateTables())
+	f.runOnHolder(t, mixed.CreateTables())
 	// The clients of the proxy wait longer than each comeback, so they must get no error but conflicts.
 	f.startProxy(t, proxyAddress, "--metrics", proxyMetricsAddress, "--give-up-after", comebackTimeout.String())
 	payments := f.startPayments(t, "golang", 2)

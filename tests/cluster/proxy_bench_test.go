@@ -49,13 +49,13 @@ func testProxyBench(t *testing.T) {
 	b.startProxy(t, proxyAddress, "--metrics", proxyMetricsAddress)
 	b.startTCPProxy(t)
 	b.createClientCertificate(t)
-	b.runSQL(t, "db1", "CREATE OR REPLACE DATABASE app_bench")
+	b.runOnHolder(t, "CREATE OR REPLACE DATABASE app_bench")
 	if out, err := b.sysbench(t, plainRoute, "oltp_read_write", "prepare").CombinedOutput(); err != nil {
 		t.Fatalf("sysbench prepare: %v\n%s", err, out)
 	}
 	reads := b.measureRates(t, "oltp_point_select", proxyRoute, haproxyRoute)
 	writes := b.measureRates(t, "oltp_read_write", proxyRoute, directRoute, plainRoute)
-	b.runSQL(t, "db1", "CREATE TABLE app_bench.features (entity_key VARCHAR(512), feature_name VARCHAR(256), value BLOB,"+
+	b.runOnHolder(t, "CREATE TABLE app_bench.features (entity_key VARCHAR(512), feature_name VARCHAR(256), value BLOB,"+
 		" event_ts TIMESTAMP NULL, PRIMARY KEY (entity_key, feature_name))")
 	scripts, err := filepath.Abs("testdata/bench")
 	must(t, err)

@@ -36,7 +36,7 @@ const paymentPause = 30 * time.Millisecond
 // createProxyAccount creates the account of proxyAccount.
 func (f *fixture) createProxyAccount(t *testing.T) {
 	t.Helper()
-	f.runSQL(t, "db1", fmt.Sprintf("CREATE USER IF NOT EXISTS %s IDENTIFIED BY '%s'; GRANT ALL ON `app\\_%%`.* TO %[1]s", proxyUser, chaosPassword))
+	f.runOnHolder(t, fmt.Sprintf("CREATE USER IF NOT EXISTS %s IDENTIFIED BY '%s'; GRANT ALL ON `app\\_%%`.* TO %[1]s", proxyUser, chaosPassword))
 }
 
 // startProxy runs the program of the package holdfast-proxy outside the nodes, until the test ends. listen is the value of
@@ -92,7 +92,7 @@ func (f *fixture) startPayments(t *testing.T, client string, copies int) payment
 	command, err := proxied.Command(t.Context(), client, sources, t.TempDir())
 	must(t, err)
 	database := fmt.Sprintf("app_%s_%d", client, copies)
-	f.runSQL(t, "db1", proxied.CreateTables(database))
+	f.runOnHolder(t, proxied.CreateTables(database))
 	return f.startLoad(t, database, paymentPause, slices.Repeat([][]string{command}, copies)...)
 }
 

@@ -55,7 +55,7 @@ func testProxyMovesOfOldNodes(t *testing.T) {
 func testMovesAndKills(t *testing.T, f *fixture) {
 	f.runOnEachNode(t, `printf '[mariadbd]\nmax_connections=2500\n' >/etc/mysql/mariadb.conf.d/80-many.cnf
 		mariadb -e 'SET GLOBAL max_connections=2500'`)
-	f.runSQL(t, "db1", "CREATE DATABASE app_idle; CREATE DATABASE app_killed; CREATE TABLE app_killed.t (id INT PRIMARY KEY)")
+	f.runOnHolder(t, "CREATE DATABASE app_idle; CREATE DATABASE app_killed; CREATE TABLE app_killed.t (id INT PRIMARY KEY)")
 	socket := t.TempDir() + "/s"
 	f.startProxy(t, socket)
 	t.Run("kill of the only session", func(t *testing.T) { f.checkKills(t, socket) })

@@ -63,7 +63,7 @@ func (f *fixture) startFeast(t *testing.T) payments {
 	t.Helper()
 	top, err := filepath.Abs("../..")
 	must(t, err)
-	f.runSQL(t, "db1", "CREATE OR REPLACE DATABASE app_feast")
+	f.runOnHolder(t, "CREATE OR REPLACE DATABASE app_feast")
 	return f.startLoad(t, "app_feast", 4*paymentPause, []string{top + "/build/feast/bin/python", "-B", top + "/tests/proxied/clients/feast_store.py", t.TempDir()})
 }
 

@@ -217,3 +217,10 @@ func (f *fixture) waitServerStopped(t *testing.T, node string) {
 	t.Helper()
 	f.waitServerPID(t, node, "no server on "+node, func(pid string) bool { return pid == "0" })
 }
+
+// runOnHolder runs SQL that prepares what a client then uses at the floating IP. The holder does not wait for the writes of other nodes.
+func (f *fixture) runOnHolder(t *testing.T, statement string) {
+	t.Helper()
+	holder, _ := f.holder(t)
+	f.runSQL(t, holder, statement)
+}
