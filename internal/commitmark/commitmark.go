@@ -15,7 +15,8 @@ import (
 const (
 	// Database has the table and the routines, and nothing else.
 	Database = "holdfast_proxy"
-	// Definer is the locked account that the routines run as. Outside of Database, it only reads routines and triggers.
+	// Definer is the locked account that the routines run as. Outside of Database, it only reads routines and triggers, and
+	// requests jobs that change tables.
 	Definer = "'holdfast_proxy'@'localhost'"
 	// Lifetime is the age at which a row is deleted. A mark without a row lets no transaction commit.
 	Lifetime = 7 * 24 * time.Hour
@@ -26,13 +27,13 @@ const (
 // InstalledQuery returns 1 if Statements have run to their end, and otherwise 0. Only an administrator can run it.
 const InstalledQuery = "SELECT COUNT(*) = 5 AND EXISTS (SELECT 1 FROM information_schema.tables WHERE table_schema = '" + Database +
 	"' AND table_name = 'marks') FROM mysql.procs_priv p JOIN mysql.proc r ON r.db = p.Db AND r.name = p.Routine_name COLLATE utf8mb3_bin" +
-	" WHERE p.Db = '" + Database + "' AND p.User = 'PUBLIC'"
+	" WHERE p.Db = '" + Database + "' AND p.User = 'PUBLIC' AND r.name NOT LIKE '%job%'"
 
-// caller is the name with which the client has logged in. CURRENT_USER would be the definer.
-const caller = "CAST(LEFT(USER(), CHAR_LENGTH(USER()) - LOCATE('@', REVERSE(USER()))) AS BINARY)"
+// Caller is the name with which the client has logged in. CURRENT_USER would be the definer.
+const Caller = "CAST(LEFT(USER(), CHAR_LENGTH(USER()) - LOCATE('@', REVERSE(USER()))) AS BINARY)"
 
-// now does not follow SET timestamp, with which an account could expire the rows of others.
-const now = "UNIX_TIMESTAMP(SYSDATE())"
+// Now does not follow SET timestamp, with which an account could expire the rows of others.
+const Now = "UNIX_TIMESTAMP(SYSDATE())"
 
 const table = `CREATE TABLE IF NOT EXISTS ` + Database + `.marks (
   id BINARY(16) NOT NULL PRIMARY KEY,
@@ -46,14 +47,14 @@ const table = `CREATE TABLE IF NOT EXISTS ` + Database + `.marks (
 // Each new row deletes some expired ones, so the table needs no event scheduler. Neither procedure takes a gap lock.
 const openBody = `(mark_id BINARY(16)) MODIFIES SQL DATA
 BEGIN
-  DECLARE oldest BIGINT DEFAULT ` + now + ` - %d;
+  DECLARE oldest BIGINT DEFAULT ` + Now + ` - %d;
   DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN ROLLBACK AND NO CHAIN NO RELEASE; RESIGNAL; END;
   SET TRANSACTION ISOLATION LEVEL READ COMMITTED;
   START TRANSACTION READ WRITE;
   FOR expired IN (SELECT id FROM marks WHERE created < oldest ORDER BY created LIMIT 20 FOR UPDATE SKIP LOCKED) DO
     DELETE FROM marks WHERE id = expired.id;
   END FOR;
-  INSERT INTO marks VALUES (mark_id, ` + caller + `, ` + now + `, 0, 0);
+  INSERT INTO marks VALUES (mark_id, ` + Caller + `, ` + Now + `, 0, 0);
   COMMIT AND NO CHAIN NO RELEASE;
 END`
 
@@ -63,7 +64,7 @@ BEGIN
   DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN ROLLBACK AND NO CHAIN NO RELEASE; RESIGNAL; END;
   SET TRANSACTION ISOLATION LEVEL READ COMMITTED;
   START TRANSACTION READ WRITE;
-  UPDATE marks SET turn = new_turn WHERE id = mark_id AND account = ` + caller + ` AND turn < new_turn;
+  UPDATE marks SET turn = new_turn WHERE id = mark_id AND account = ` + Caller + ` AND turn < new_turn;
   IF ROW_COUNT() = 1 THEN
     SELECT done INTO last_done FROM marks WHERE id = mark_id LIMIT 1 FOR UPDATE;
   END IF;
@@ -76,7 +77,7 @@ BEGIN
   IF begins THEN
     START TRANSACTION;
   END IF;
-  UPDATE marks SET done = new_done WHERE id = mark_id AND account = ` + caller + ` AND turn = own_turn AND done < new_done;
+  UPDATE marks SET done = new_done WHERE id = mark_id AND account = ` + Caller + ` AND turn = own_turn AND done < new_done;
   IF ROW_COUNT() <> 1 THEN
     SIGNAL SQLSTATE '` + RefusedState + `' SET MESSAGE_TEXT = 'the mark of this session of holdfast-proxy is missing or fenced';
   END IF;
@@ -101,7 +102,6 @@ END`
 // a time: some contain semicolons. It can run again, also while proxies serve, and then changes nothing. So a routine
 // that changes in a later release needs a new name.
 func Statements() []string {
-	const create = "CREATE DEFINER=" + Definer + " "
 	statements := []string{
 		"CREATE DATABASE IF NOT EXISTS " + Database,
 		table,
@@ -118,10 +118,17 @@ func Statements() []string {
 		{"set_row_count", rowCountBody},
 		{"list_routines", listRoutinesBody()},
 	} {
-		name := Database + "." + p.name
-		statements = append(statements, create+"PROCEDURE IF NOT EXISTS "+name+p.body, "GRANT EXECUTE ON PROCEDURE "+name+" TO PUBLIC")
+		statements = append(statements, CreateProcedure(p.name, p.body)...)
 	}
 	return statements
+}
+
+const create = "CREATE DEFINER=" + Definer + " "
+
+// CreateProcedure returns the statements that create a procedure in [Database], which any account can call.
+func CreateProcedure(name, body string) []string {
+	name = Database + "." + name
+	return []string{create + "PROCEDURE IF NOT EXISTS " + name + body, "GRANT EXECUTE ON PROCEDURE " + name + " TO PUBLIC"}
 }
 
 // Mark is what the proxy keeps of a row. Turn and Number only grow, also if a statement fails, so none is used twice.

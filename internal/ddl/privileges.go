@@ -2,6 +2,7 @@ package ddl
 
 import (
 	"encoding/hex"
+	"maps"
 	"regexp"
 	"slices"
 	"strings"
@@ -39,22 +40,41 @@ func (g *guard) hasGrant(matches func(line sqltext.Tokens, on int) bool) (bool, 
 	}), err
 }
 
-// hasPrivilege reports whether the session has one of some privileges for a table; for the zero value, on all databases.
-func (g *guard) hasPrivilege(table sqltext.TableName, privileges ...string) (bool, error) {
-	return g.hasGrant(func(line sqltext.Tokens, on int) bool {
+// HasPrivilege reports whether a session has one of some privileges for a table; for the zero value, on all databases.
+func HasPrivilege(session Session, table sqltext.TableName, privileges ...string) (bool, error) {
+	lines, err := session(unlimited + "SHOW GRANTS")
+	return IsGranted(lines, table, privileges...), err
+}
+
+// IsGranted reports whether the rows of SHOW GRANTS give one of some privileges for a table. Of the patterns of one grantee that
+// match the database, the server uses only the closest. That is the name itself; without it, all patterns must give the privilege.
+func IsGranted(rows [][]string, table sqltext.TableName, privileges ...string) bool {
+	byName, byPatterns := map[string]bool{}, map[string]bool{}
+	for _, row := range rows {
+		line := sqltext.Split(row[0], "")
+		on := line.Index("ON")
+		if on < 0 {
+			continue
+		}
 		granted, _ := line[1:on].List()
 		isGranted := slices.ContainsFunc(granted, func(p sqltext.Tokens) bool {
 			return slices.Contains(append(privileges, "ALL PRIVILEGES"), strings.TrimSpace(p.String()))
 		})
-		switch database := line.At(on + 1).Value(); {
-		case !isGranted, line.Has(on+1, "* . *"):
-			return isGranted
-		case line.Has(on+2, ". *"):
-			return table.Database != "" && matchesPattern(database, table.Database)
+		database, grantee := line.At(on+1).Value(), line.At(on+5).Text
+		switch allOthers, hasOthers := byPatterns[grantee]; {
+		case line.Has(on+1, "* . *"), line.Has(on+2, ".") && !line.Has(on+3, "*"):
+			if isGranted && (line.Has(on+1, "*") || table == sqltext.TableName{Database: database, Table: line.At(on + 3).Value()}) {
+				return true
+			}
+		case !line.Has(on+2, ". *") || table.Database == "" || !matchesPattern(database, table.Database):
+		case strings.ReplaceAll(database, `\`, "") == table.Database:
+			byName[grantee] = isGranted
 		default:
-			return line.Has(on+2, ".") && table == sqltext.TableName{Database: database, Table: line.At(on + 3).Value()}
+			byPatterns[grantee] = isGranted && (allOthers || !hasOthers)
 		}
-	})
+	}
+	maps.Copy(byPatterns, byName)
+	return slices.Contains(slices.Collect(maps.Values(byPatterns)), true)
 }
 
 // matchesPattern compares a name with the database of a grant, which is a pattern of LIKE.
@@ -70,7 +90,7 @@ func (g *guard) checkDefiner(head sqltext.Tokens) error {
 	if at < 2 || at == len(head) || g.readAccount(head, at) == g.account {
 		return nil
 	}
-	if has, err := g.hasPrivilege(sqltext.TableName{}, "SET USER", map[bool]string{true: "SUPER"}[g.isOld]); has || err != nil {
+	if has, err := HasPrivilege(g.session, sqltext.TableName{}, "SET USER", map[bool]string{true: "SUPER"}[g.isOld]); has || err != nil {
 		return err
 	}
 	return denied(1227, "42000", "you need the SET USER privilege for another DEFINER; remove the DEFINER from the statement")
@@ -83,7 +103,7 @@ func (g *guard) checkNewName(from, to sqltext.Tokens) error {
 		privilege string
 	}{{from, "DROP"}, {to, "CREATE"}, {to, "INSERT"}} {
 		table := g.tableName(need.table)
-		if has, err := g.hasPrivilege(table, need.privilege); err != nil {
+		if has, err := HasPrivilege(g.session, table, need.privilege); err != nil {
 			return err
 		} else if !has && table.Database != "" {
 			return denied(1142, "42000", "to rename the table, you need the privilege "+need.privilege+" for "+table.String())

@@ -6,11 +6,12 @@ import (
 	"holdfast/internal/cluster/state"
 	"holdfast/internal/cluster/step"
 	"holdfast/internal/commitmark"
+	"holdfast/internal/schemachange"
 )
 
 // createProxyObjects creates what holdfast-proxy needs in the database. The server of this node must be promoted.
 func (t Task) createProxyObjects() step.Plan {
-	script := "DELIMITER $$\n" + strings.Join(commitmark.Statements(), "$$\n") + "$$"
+	script := "DELIMITER $$\n" + strings.Join(append(commitmark.Statements(), schemachange.Statements()...), "$$\n") + "$$"
 	return step.Decide(func(o *state.Observation) step.Plan {
 		isLacking, err := o.LacksProxyObjects()
 		if err != nil && !t.DryRun {
