@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"holdfast/internal/cli"
+	"holdfast/internal/cluster/alter"
 	"holdfast/internal/cluster/change"
 	"holdfast/internal/cluster/check"
 	"holdfast/internal/cluster/config"
@@ -32,6 +33,7 @@ type result struct {
 	Findings []check.Finding `json:"findings,omitempty"`
 	Tables   *convert.Result `json:"tables,omitempty"`
 	Compared *equal.Result   `json:"compared,omitempty"`
+	Altered  *alter.Result   `json:"alter,omitempty"`
 	Error    string          `json:"error,omitempty"`
 }
 
@@ -44,6 +46,7 @@ type action struct {
 	findings []check.Finding
 	tables   *convert.Result
 	compared *equal.Result
+	altered  *alter.Result
 }
 
 // define completes a command. It adds the options of all actions, and the command calls do, and prints the result.
@@ -69,7 +72,7 @@ func (a *action) define(c *cobra.Command, do func(ctx context.Context, args []st
 			return err
 		}
 		r := result{Action: c.Name(), Node: machine.Node, DryRun: a.task.DryRun, Result: a.runner.Result, Findings: a.findings, Tables: a.tables}
-		if r.Compared = a.compared; err != nil {
+		if r.Compared, r.Altered = a.compared, a.altered; err != nil {
 			r.Error = err.Error()
 		}
 		return cmp.Or(err, cli.PrintJSON(c.OutOrStdout(), r))

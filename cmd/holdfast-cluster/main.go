@@ -47,7 +47,7 @@ func newCommand() *cobra.Command {
 	}
 	root.AddCommand(
 		statusCommand(), checkCommand(), initCommand(), prepareCommand(), setupCommand(), dumpCommand(), importCommand(),
-		followCommand(), switchCommand(), convertCommand(), compareCommand(), repairCommand(),
+		followCommand(), switchCommand(), convertCommand(), alterCommand(), compareCommand(), repairCommand(),
 		migrateCommand(), upgradeCommand(), restartCommand(), encryptCommand(), rekeyCommand(), renewCommand(), authorityCommand(), abortCommand(),
 		addCommand(), replaceCommand(), removeCommand(), serveCommand(), storeCommand(), backUpCommand(), workCommand(),
 	)

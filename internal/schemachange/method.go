@@ -24,8 +24,9 @@ const (
 // Choose returns the method for a change, and the reason if that is a [Stall]. Without a trial, the choice is never [Copy], and a
 // stall may turn out to be instant.
 func Choose(c Change, t Table, trial *Trial) (Method, string) {
+	isAllLight := !slices.ContainsFunc(c.clauses, func(s sqltext.Tokens) bool { return !isLight(s) })
 	switch {
-	case !t.IsLarge, c.Algorithm == "INSTANT", !slices.ContainsFunc(c.clauses, func(s sqltext.Tokens) bool { return !isLight(s) }):
+	case !t.IsLarge, c.Algorithm == "INSTANT", isAllLight && (trial == nil || !trial.IsRefused):
 		return AsItIs, ""
 	case !t.isInnoDB():
 		return Stall, "the engine of the table is not InnoDB"

@@ -12,6 +12,7 @@ import (
 // Trial is the result of a change on an empty copy of its table. The server judges the change, so no list of clauses is needed.
 type Trial struct {
 	IsInstant     bool
+	IsRefused     bool // the server has refused to change the table itself instantly
 	IsWhole       bool // no clause was left out
 	HasTriggers   bool // of the table itself
 	Before, After Shape

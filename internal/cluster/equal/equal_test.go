@@ -17,6 +17,8 @@ import (
 	"holdfast/internal/equality"
 	"holdfast/internal/mariadb"
 	"holdfast/internal/nodestate"
+	"holdfast/internal/schemachange"
+	"holdfast/internal/sqltext"
 	"holdfast/packaging"
 )
 
@@ -109,11 +111,12 @@ func testNoFalseAlarm(s *servers) {
 }
 
 func testCompareAndRepair(s *servers) {
-	s.altered.Store("t")
+	job := schemachange.Job{ID: "01", Kind: schemachange.AddIndexes, Table: sqltext.TableName{Database: "app", Table: "t"}, State: schemachange.Working}
+	s.sql("db1", schemachange.Statements()[0], job.InsertStatement(600), job.UpdateStatement(schemachange.Requested))
 	s.sql("db2", local, "ALTER TABLE child ADD KEY (id)", "ALTER TABLE t ADD KEY (changed)")
 	s.checkDifferences("db1", "db2 differs from db1 in the table app.child")
 	s.sql("db2", local, "ALTER TABLE child DROP KEY id", "ALTER TABLE t DROP KEY changed")
-	s.altered.Store("")
+	s.sql("db1", "DELETE FROM "+schemachange.JobsTable)
 
 	s.sql("db2", local, "UPDATE t SET n = 7 WHERE id = 20500", "UPDATE odd SET v = 1 ORDER BY e DESC, s DESC LIMIT 1", "DROP TRIGGER dumped")
 	s.sql("db3", local, "CREATE VIEW extra AS SELECT 1", "ALTER TABLE versions ALTER v SET DEFAULT 3")
@@ -184,9 +187,9 @@ func testService(s *servers) {
 
 	// The vote is off for a job of alter, and while a node is locked.
 	s.awaitOn(ignores, "3")
-	s.altered.Store("t")
+	s.isAltering.Store(true)
 	s.awaitOn(ignores, "7")
-	s.altered.Store("")
+	s.isAltering.Store(false)
 	s.awaitOn(ignores, "3")
 	locked, err := mariadb.Login{Socket: s.nodes["db3"].Socket(), User: "root"}.Connect(s.Context())
 	if err != nil || locked.Exec(s.Context(), "FLUSH TABLES WITH READ LOCK") != nil {

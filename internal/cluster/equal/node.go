@@ -15,7 +15,7 @@ import (
 
 	"holdfast/internal/equality"
 	"holdfast/internal/mariadb"
-	"holdfast/internal/sqltext"
+	"holdfast/internal/schemachange"
 )
 
 // Request is a question or an order for one node. Nodes of different releases read it, so fields are only added.
@@ -48,20 +48,9 @@ type Node struct {
 	NoteFile      string                                    // see [vote.File]
 	NotifyCommand string                                    // what wsrep_notify_cmd must be, so that the vote ends in time
 	ReadLog       func(ctx context.Context) (string, error) // the last lines of the server's log
-	// Altering returns the tables that a job changes on one node after another. While any node has one, the vote is off, and
-	// the indexes of that table that are not unique do not count. It may be nil, and must not wait.
-	Altering func() []sqltext.TableName
 
 	noteLock sync.Mutex
 	catalog  catalog
-}
-
-// AlteredTables returns the result of Altering.
-func (n *Node) AlteredTables() []sqltext.TableName {
-	if n.Altering == nil {
-		return nil
-	}
-	return n.Altering()
 }
 
 // requestTime ends the session of a request whose server hangs.
@@ -110,11 +99,7 @@ func (n *Node) do(ctx context.Context, conn *mariadb.Conn, r Request, a *Answer)
 	case "begin vote":
 		return n.switchVote(ctx, conn, r, a, equality.VoteOn)
 	case "summary", "list", "reread":
-		err = n.catalog.answer(ctx, conn, r, a)
-		altered := n.AlteredTables()
-		for i, e := range a.Entries {
-			a.Entries[i].IsAltered = e.Kind == equality.Table && slices.Contains(altered, e.TableName())
-		}
+		err = n.answerDefinitions(ctx, conn, r, a)
 	case "replicate":
 		a.Is, err = n.replicateTable(ctx, conn, r.Objects)
 		return err
@@ -140,6 +125,21 @@ func (n *Node) do(ctx context.Context, conn *mariadb.Conn, r Request, a *Answer)
 	}
 	if err == nil {
 		a.Pulse, err = readPulse(ctx, conn)
+	}
+	return err
+}
+
+// answerDefinitions marks the tables that a job changes on one node after another. Their indexes that are not unique do not count.
+// A job can end during the reading, and it builds nothing in its first seconds, so the jobs are read first.
+func (n *Node) answerDefinitions(ctx context.Context, conn *mariadb.Conn, r Request, a *Answer) error {
+	altered, err := conn.Query(ctx, schemachange.LocalTablesQuery)
+	if err != nil && mariadb.Number(err) != mariadb.NoSuchTable { // migrate creates it
+		return err
+	}
+	err = n.catalog.answer(ctx, conn, r, a)
+	for i, e := range a.Entries {
+		isAltered := func(row []string) bool { return row[0] == e.Database && row[1] == e.Name }
+		a.Entries[i].IsAltered = e.Kind == equality.Table && slices.ContainsFunc(altered, isAltered)
 	}
 	return err
 }

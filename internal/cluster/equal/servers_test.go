@@ -24,7 +24,6 @@ import (
 	"holdfast/internal/equality"
 	"holdfast/internal/mariadb"
 	"holdfast/internal/nodestate"
-	"holdfast/internal/sqltext"
 	"holdfast/internal/vote"
 	"holdfast/tests/executable"
 )
@@ -53,13 +52,13 @@ echo "ready 127.0.0.1:1"; sleep 1; awk '/^uuid/ { u = $2 } /^seqno/ { print u ":
 type servers struct {
 	*testing.T
 	Cluster
-	dir      string
-	names    []string
-	nodes    map[string]*Node
-	running  map[string]*exec.Cmd
-	services map[string]*Service
-	options  []string     // of each server
-	altered  atomic.Value // the name of a table in app
+	dir        string
+	names      []string
+	nodes      map[string]*Node
+	running    map[string]*exec.Cmd
+	services   map[string]*Service
+	options    []string // of each server
+	isAltering atomic.Bool
 
 	lock       sync.Mutex
 	attributes cib.Values
@@ -123,10 +122,6 @@ func (s *servers) start(name string, port int, peer string) {
 	dir := filepath.Join(s.dir, name)
 	s.nodes[name] = &Node{
 		Socket: func() string { return dir + "/socket" }, NoteFile: dir + "/note", NotifyCommand: os.Args[0] + " notify " + dir + "/note",
-		Altering: func() []sqltext.TableName {
-			table, _ := s.altered.Load().(string)
-			return map[bool][]sqltext.TableName{true: {{Database: "app", Table: table}}}[table != "" && name == "db3"]
-		},
 		ReadLog: func(context.Context) (string, error) {
 			text, err := os.ReadFile(dir + "/log.err")
 			return string(text), err
@@ -174,7 +169,7 @@ func (s *servers) serve() {
 				_ = node.withSession(ctx, func(conn *mariadb.Conn) error { // then it has no pulse
 					p, err := readPulse(ctx, conn)
 					if err == nil {
-						p.IsAltering = len(node.AlteredTables()) > 0
+						p.IsAltering = s.isAltering.Load() && name == "db3"
 						r.Pulses[name] = p
 						r.Holder = min(name, cmp.Or(r.Holder, name))
 					}

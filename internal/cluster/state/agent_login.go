@@ -7,5 +7,5 @@ var ErrOSUser = errors.New("the OS user that owns the socket is unknown, or root
 
 // LogInAsAgents logs in as the agents do when they move a floating IP, and returns the name of their account.
 func (o *Observation) LogInAsAgents() (user string, err error) {
-	return o.LogInAsOwner(o.socket(), quickQuery)
+	return o.LogInAsOwner(o.Socket(), quickQuery)
 }

@@ -42,7 +42,7 @@ func (o *Observation) clientTLS() *ClientTLS {
 	}
 	c := ClientTLS{File: o.ClientCertificateFile(), IsRequired: rows[0][0] == "1"}
 	if c.File != "" {
-		handshake := o.Run(Command{Args: []string{"openssl", "s_client", "-starttls", "mysql", "-unix", o.socket()}, Timeout: quickQuery})
+		handshake := o.Run(Command{Args: []string{"openssl", "s_client", "-starttls", "mysql", "-unix", o.Socket()}, Timeout: quickQuery})
 		c.Certificate = certificate.Format(certificate.Parse(handshake.Stdout)...)
 	}
 	return &c

@@ -16,6 +16,7 @@ import (
 	"holdfast/internal/findings"
 	"holdfast/internal/mariadb/options"
 	"holdfast/internal/nodestate"
+	"holdfast/internal/schemachange"
 	"holdfast/internal/verdict"
 )
 
@@ -69,13 +70,14 @@ type Report struct {
 	Events       *Events           `json:"events,omitempty"`
 	LacksMetrics bool              `json:"no_metrics,omitempty"`
 
-	Equality  *equality.Pulse `json:"equality,omitempty"` // only in a pulse
-	Replica   *Replica        `json:"replica,omitempty"`
-	Samples   *Samples        `json:"samples,omitempty"`
-	GTIDs     *GTIDs          `json:"gtids,omitempty"`
-	ClientTLS *ClientTLS      `json:"client_tls,omitempty"`
-	Fencing   *FenceReport    `json:"fencing,omitempty"`
-	BackupRun *BackupRun      `json:"backup_run,omitempty"`
+	Equality  *equality.Pulse     `json:"equality,omitempty"` // only in a pulse
+	Alter     *schemachange.Pulse `json:"alter,omitempty"`    // the same
+	Replica   *Replica            `json:"replica,omitempty"`
+	Samples   *Samples            `json:"samples,omitempty"`
+	GTIDs     *GTIDs              `json:"gtids,omitempty"`
+	ClientTLS *ClientTLS          `json:"client_tls,omitempty"`
+	Fencing   *FenceReport        `json:"fencing,omitempty"`
+	BackupRun *BackupRun          `json:"backup_run,omitempty"`
 }
 
 // Progress is the part of a node in its last request.

@@ -40,7 +40,8 @@ func NewQueryError(r Result) QueryError {
 	return QueryError{Code: code, Text: r.Tail(1)}
 }
 
-func (o *Observation) socket() string {
+// Socket returns the socket of the server of this node.
+func (o *Observation) Socket() string {
 	variables, _ := o.Variables() // then the default
 	return cmp.Or(variables["socket"], "/run/mysqld/mysqld.sock")
 }
@@ -68,7 +69,7 @@ func (o *Observation) Query(statements string, timeout time.Duration) ([][]strin
 		if refusal == nil || errors.Is(refusal, ErrSilent) {
 			return answer{rows, refusal}
 		}
-		q.OwnerOf = o.socket() // if root needs a password, Debian's account for state transfers needs none
+		q.OwnerOf = o.Socket() // if root needs a password, Debian's account for state transfers needs none
 		rows, err := o.RunQuery(q)
 		if err != nil && !errors.Is(err, ErrSilent) { // silence counts more than the refusal of root
 			err = refusal
@@ -87,7 +88,7 @@ func (o *Observation) Statement(statement string) []string {
 func (o *Observation) Client() []string {
 	client := []string{Client}
 	if !o.Output(Client, "--execute="+NoCausalReads).OK() && o.Unit(MariaDB).IsActive() {
-		client = []string{"runuser", "--user", "mysql", "--", Client, "--no-defaults", "--socket=" + o.socket(), "--user=mysql"}
+		client = []string{"runuser", "--user", "mysql", "--", Client, "--no-defaults", "--socket=" + o.Socket(), "--user=mysql"}
 	}
 	return client
 }
@@ -112,7 +113,8 @@ type Server struct {
 	OptionFiles []string `json:"-"`                 // from which it has read a variable
 	LacksLogs   bool     `json:"-"`                 // it writes no binary logs
 
-	Pulse *equality.Pulse `json:"-"` // only from holdfast-cluster.service; a report has it beside the server
+	Pulse   *equality.Pulse `json:"-"` // only from holdfast-cluster.service; a report has it beside the server
+	HasJobs bool            `json:"-"` // that change tables; only from that service, too
 }
 
 // IsSynced reports whether the server is an ordinary member of the primary component.

@@ -9,6 +9,7 @@ import (
 	"holdfast/internal/cluster/equal"
 	"holdfast/internal/cluster/state"
 	"holdfast/internal/mariadb"
+	"holdfast/internal/schemachange"
 )
 
 const (
@@ -35,9 +36,11 @@ type serverAnswer struct {
 // each second.
 type serverSource struct {
 	last    serverAnswer
-	pending chan serverAnswer // nil unless a query runs; only that query may use conn
+	pending chan serverAnswer // nil unless a query runs; only that query may use conn, seqno and hasJobs
 	asked   time.Time
 	conn    *mariadb.Conn
+	seqno   string // at which hasJobs was read
+	hasJobs bool
 }
 
 // read returns the state of the server. If that takes longer than wait, it returns the state before.
@@ -98,6 +101,9 @@ func (s *serverSource) query(ctx context.Context) (state.Server, error) {
 			err = nil
 		}
 	}
+	if err == nil && values["wsrep_ready"] == "ON" {
+		err = s.readJobs(ctx, values["wsrep_last_committed"])
+	}
 	used, _ := strconv.Atoi(values["Threads_connected"]) // it is missing only after an error
 	limit, _ := strconv.Atoi(values["max_connections"])
 	if err != nil || used >= limit {
@@ -105,6 +111,21 @@ func (s *serverSource) query(ctx context.Context) (state.Server, error) {
 		s.conn = nil
 	}
 	server := state.NewServer(values, members)
-	server.Pulse = equal.NewPulse(values)
+	server.Pulse, server.HasJobs = equal.NewPulse(values), s.hasJobs
 	return server, err
+}
+
+// readJobs sets hasJobs. An idle cluster needs no query.
+func (s *serverSource) readJobs(ctx context.Context, seqno string) error {
+	if seqno == s.seqno && !s.hasJobs {
+		return nil
+	}
+	rows, err := s.conn.Query(ctx, "SELECT 1 FROM "+schemachange.JobsTable+" LIMIT 1")
+	if s.hasJobs = len(rows) > 0; err == nil || mariadb.Number(err) == mariadb.NoSuchTable { // migrate creates it
+		s.seqno = seqno
+	}
+	if mariadb.Number(err) != 0 {
+		return nil
+	}
+	return err
 }

@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"holdfast/internal/atomicfile"
+	"holdfast/internal/cluster/alter"
 	"holdfast/internal/cluster/config"
 	"holdfast/internal/cluster/equal"
 	"holdfast/internal/cluster/host"
@@ -43,6 +44,7 @@ type watcher struct {
 	knocker   knocker
 	alerter   *alerter
 	equal     *equal.Service
+	alter     *alter.Service
 	echoed    time.Time // when Corosync last delivered a pulse
 	summary   string    // the last one in the log
 
@@ -57,6 +59,7 @@ func Run(ctx context.Context, m host.Machine, log io.Writer) {
 		alerter: newAlerter(m, filepath.Join(filepath.Dir(verdict.File), "alerted.json"), log),
 	}
 	w.startEqual(ctx)
+	defer w.startAlter(ctx)()
 	// A query that hangs must not delay the end of the service.
 	go w.pacemaker.run(ctx)
 	go w.alerter.run(ctx)
@@ -92,8 +95,8 @@ func (w *watcher) observe(ctx context.Context) status.Published {
 	own := w.Observe().Pulse()
 	own.CertificateEnd = details.certificateEnd
 	own.SetServer(w.server.read(ctx, details.socket, serverWait))
-	if own.Equality != nil {
-		own.Equality.IsAltering = len(w.equal.Node.AlteredTables()) > 0
+	if own.Alter = w.alter.Pulse(); own.Equality != nil {
+		own.Equality.IsAltering = w.alter.IsAltering()
 	}
 	text, _ := json.Marshal(own) // it has only plain values
 	exchange, cancel := context.WithTimeout(ctx, pulseWait)
@@ -129,6 +132,7 @@ func (w *watcher) observe(ctx context.Context) status.Published {
 	}
 	s := r.Status()
 	w.equal.Offer(newRound(r))
+	w.alter.Offer(newAlterRound(r, s.Verdict))
 	for i := range s.Nodes {
 		s.Nodes[i].Server = nil // a pulse has only some of its fields
 	}
