@@ -83,6 +83,7 @@ func Judge(m Memory, o Observation, limits Limits) (Verdict, Memory) {
 	if f.Level != Good && hasLasted(m.still, o.At, StallLimit) { // only then, because each new value changes the CIB
 		f.Position = m.committed
 	}
+	f.IsDesynced = f.IsStall() && o.IsDesynced
 	return Verdict{
 		Value: f.Value, Reason: f.text(), Alarm: f.alarm(o.At), Action: action,
 		MovesWriters: movesWriters(o, f), MovesReaders: f.movesReaders(),

@@ -252,6 +252,19 @@ func TestMessageOfStall(t *testing.T) {
 }
 
 // The agent observes the server only once a second, but records need the beginning of a wait.
+func TestStallOfDesyncedServerHoldsUpNoPeer(t *testing.T) {
+	for _, desynced := range []bool{false, true} {
+		o := Observation{At: time.Unix(1000, 0), IsSynced: !desynced, IsDesynced: desynced, Work: DDL, Committed: 7}
+		_, m := Judge(Memory{}, o, Limits{})
+		o.At = o.At.Add(2 * StallLimit)
+		v, _ := Judge(m, o, Limits{})
+		read, err := Parse(v.String())
+		if err != nil || !read.IsStall() || read.HoldsUpPeers() == desynced || read.Position != 7 || !read.Claimed.IsZero() {
+			t.Errorf("desynced %t: %q is read as %#v, %v", desynced, v.Value, read, err)
+		}
+	}
+}
+
 func TestBeginOfWait(t *testing.T) {
 	o := Observation{At: begin, LastWrite: begin, IsSynced: true, Committed: 5}
 	_, m := Judge(Memory{}, o, limits)

@@ -65,12 +65,17 @@ type Value struct {
 	Position int64
 	// Claimed is when a stuck server has claimed the turn to leave the cluster; see [TakeTurn].
 	Claimed time.Time
+	// IsDesynced is only set in a stall. Such a server sends no flow control, so the other nodes do not wait for it.
+	IsDesynced bool
 }
 
 // IsStall reports whether writes wait on all nodes.
 func (v Value) IsStall() bool {
 	return slices.Contains([]Cause{SchemaChange, LongWriteSet, FlowControl}, v.Cause)
 }
+
+// HoldsUpPeers reports whether the clients of the other nodes wait for this node, too.
+func (v Value) HoldsUpPeers() bool { return v.IsStall() && !v.IsDesynced }
 
 // BlocksCommits reports whether no client has been able to commit on the node since v.Since. A disk counts as
 // full before writes fail, so DiskFull does not prove it.
@@ -80,7 +85,7 @@ func (v Value) BlocksCommits() bool {
 
 const timeFormat = "2006-01-02T15:04:05.000Z07:00"
 
-// String returns the value of the node attribute: LEVEL CAUSE SINCE [POSITION [CLAIMED]], or "" for a good node.
+// String returns the value of the node attribute: LEVEL CAUSE SINCE [POSITION [CLAIMED]] [desynced], or "" for a good node.
 func (v Value) String() string {
 	if v.Level == Good {
 		return ""
@@ -88,9 +93,12 @@ func (v Value) String() string {
 	text := fmt.Sprintf("%s %s %s", v.Level, v.Cause, v.Since.UTC().Format(timeFormat))
 	switch {
 	case !v.Claimed.IsZero():
-		return fmt.Sprintf("%s %d %s", text, v.Position, v.Claimed.UTC().Format(timeFormat))
+		text = fmt.Sprintf("%s %d %s", text, v.Position, v.Claimed.UTC().Format(timeFormat))
 	case v.Position > 0:
-		return fmt.Sprintf("%s %d", text, v.Position)
+		text = fmt.Sprintf("%s %d", text, v.Position)
+	}
+	if v.IsDesynced {
+		text += " " + string(Desynced)
 	}
 	return text
 }
@@ -107,7 +115,10 @@ func Parse(text string) (Value, error) {
 			words = append(words, "", "")
 			position, _ := strconv.ParseInt(words[3], 10, 64) // zero values if they are missing
 			claimed, _ := time.Parse(time.RFC3339Nano, words[4])
-			return Value{Level: level, Cause: Cause(words[1]), Since: since, Position: position, Claimed: claimed}, nil
+			return Value{
+				Level: level, Cause: Cause(words[1]), Since: since, Position: position, Claimed: claimed,
+				IsDesynced: slices.Contains(words[3:], string(Desynced)),
+			}, nil
 		}
 	}
 	return Value{}, fmt.Errorf("the fitness %q is not of the form LEVEL CAUSE SINCE", text)

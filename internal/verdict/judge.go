@@ -128,7 +128,7 @@ func (j judgement) whyNoCommit() string {
 func (j judgement) findStall() (NodeFacts, bool) {
 	for _, n := range j.Nodes {
 		isSynced := n.server() == nil || n.server().State == "Synced"
-		if n.Fitness.IsStall() && n.IsPromoted && isSynced && j.serverProblem(n) == "" {
+		if n.Fitness.HoldsUpPeers() && n.IsPromoted && isSynced && j.serverProblem(n) == "" {
 			return n, true
 		}
 	}
