@@ -99,7 +99,10 @@ func (s *serviceHistory) occurrence(c Cause) Point {
 	if c.Kind.Failure() {
 		for _, f := range s.changes {
 			isPeer := f.Subject == SubjectPeers || f.Subject == SubjectMembers // the peer is not named
-			its := f.Node == c.Node && !isPeer || c.Kind == QuorumLoss && f.Abrupt || c.Kind == ClusterStalled && f.Subject == SubjectCommits
+			its := f.Node == c.Node && !isPeer || c.Kind == QuorumLoss && f.Abrupt
+			if c.Kind == ClusterStalled {
+				its = f.Subject == SubjectCommits || f.Subject == SubjectClient
+			}
 			isLater := f.At.After(first.At) && c.Kind != ClusterLost // only one node reported the first evidence
 			if its && f.isOwnFailure() && !isLater && !s.isStillStopped(f) {
 				return f.point()

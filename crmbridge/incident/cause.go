@@ -232,11 +232,7 @@ const maxCauses = 32
 func (g *group) causes() []Cause {
 	var all []Cause
 	for _, r := range g.eventCauses() {
-		c := Cause{r.kind, r.event.Node, r.resource, []Evidence{newEvidence(r.event)}}
-		if c.Kind == ClusterStalled { // the node only reports it
-			c.Node = ""
-		}
-		all = addCause(all, c)
+		all = addCause(all, newCause(r))
 	}
 	g.addEvidence(all)
 	slices.SortStableFunc(all, func(a, b Cause) int { return g.rank(a) - g.rank(b) })
@@ -268,10 +264,10 @@ func (g *group) eventCauses() []eventCause {
 }
 
 // isSame reports whether two causes describe the same failure or request. All failures of one
-// server are the same.
+// server are the same, and so are the reports of all nodes about a stall.
 func (c Cause) isSame(o Cause) bool {
 	isServer := exactness(c.Kind) >= 0 && exactness(o.Kind) >= 0
-	return c.Node == o.Node && c.Resource == o.Resource && (c.Kind == o.Kind || isServer)
+	return (c.Node == o.Node || c.Kind == ClusterStalled) && c.Resource == o.Resource && (c.Kind == o.Kind || isServer)
 }
 
 // exactness orders the causes that describe one server that does not serve clients, from vague to

@@ -32,10 +32,10 @@ type cluster struct {
 	nodes            map[string]NodeState
 	leaving          map[string]bool // the node was asked to shut down, and has not joined again
 	standby          map[string]bool
-	maintenance      map[string]bool   // nodes in maintenance; "" for the whole cluster
-	settings         map[Change]string // values, by resource ("" for the cluster) and name
-	unfit            map[instance]bool // its agent reports that it should not serve clients
-	blocked          map[instance]bool // its agent reports that commits wait or fail
+	maintenance      map[string]bool     // nodes in maintenance; "" for the whole cluster
+	settings         map[Change]string   // values, by resource ("" for the cluster) and name
+	unfit            map[instance]bool   // its agent reports that it should not serve clients
+	fitness          map[instance]string // the attribute, since it first blocked commits
 	dc               string
 	ring             string // ID of Corosync's newest membership
 	lastKnownAddress Event  // the newest ServiceKnown: where the floating IP was before this node booted
@@ -49,7 +49,7 @@ func newCluster() *cluster {
 		known: map[string]ResourceInfo{}, roles: map[instance]Role{}, pending: map[instance]bool{},
 		failed: map[instance]string{}, nodes: map[string]NodeState{}, leaving: map[string]bool{},
 		standby: map[string]bool{}, maintenance: map[string]bool{}, settings: map[Change]string{},
-		unfit: map[instance]bool{}, blocked: map[instance]bool{}, clock: map[string]Clock{}, views: map[string]Event{},
+		unfit: map[instance]bool{}, fitness: map[instance]string{}, clock: map[string]Clock{}, views: map[string]Event{},
 	}
 }
 
@@ -59,7 +59,7 @@ func (c *cluster) clone() *cluster {
 	n.known, n.roles, n.pending = maps.Clone(c.known), maps.Clone(c.roles), maps.Clone(c.pending)
 	n.failed, n.nodes, n.leaving = maps.Clone(c.failed), maps.Clone(c.nodes), maps.Clone(c.leaving)
 	n.standby, n.maintenance, n.settings = maps.Clone(c.standby), maps.Clone(c.maintenance), maps.Clone(c.settings)
-	n.unfit, n.blocked, n.clock, n.views = maps.Clone(c.unfit), maps.Clone(c.blocked), maps.Clone(c.clock), maps.Clone(c.views)
+	n.unfit, n.fitness, n.clock, n.views = maps.Clone(c.unfit), maps.Clone(c.fitness), maps.Clone(c.clock), maps.Clone(c.views)
 	return &n
 }
 
@@ -88,7 +88,7 @@ func (c *cluster) apply(e Event) {
 			c.unfit[instance{database, e.Node}] = e.Change.Value != ""
 		}
 		if database := c.blockedDatabase(e); database != "" {
-			_, c.blocked[instance{database, e.Node}] = blockingValue(e.Change.Value)
+			c.fitness[instance{database, e.Node}] = e.Change.Value
 		}
 	case DCChanged:
 		c.dc = e.Node
@@ -147,7 +147,7 @@ func (c *cluster) applyNodeState(name string, now NodeState) {
 		maps.DeleteFunc(c.roles, func(i instance, _ Role) bool { return i.node == name && c.failed[i] != "" })
 		maps.DeleteFunc(c.failed, func(i instance, _ string) bool { return i.node == name })
 		maps.DeleteFunc(c.unfit, func(i instance, _ bool) bool { return i.node == name })
-		maps.DeleteFunc(c.blocked, func(i instance, _ bool) bool { return i.node == name })
+		maps.DeleteFunc(c.fitness, func(i instance, _ string) bool { return i.node == name })
 	}
 }
 

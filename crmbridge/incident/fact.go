@@ -42,6 +42,7 @@ type Fact struct {
 	Takeover bool          `json:"takeover,omitempty"`  // follows from an early takeover, which the CIB reports late
 	Earlier  bool          `json:"earlier,omitempty"`   // of an earlier incident that was not over
 	Assumed  bool          `json:"assumed,omitempty"`   // no source reported it, but Pacemaker had nothing left to do
+	Stalls   bool          `json:"stalls,omitempty"`    // of commits: the other nodes wait for this one, too
 	Basis    Basis         `json:"basis,omitempty"`
 	Source   Source        `json:"source,omitempty"`
 	Observer string        `json:"observer,omitempty"`

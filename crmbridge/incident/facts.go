@@ -249,8 +249,9 @@ func (c *cluster) facts() []Fact {
 		serves := role == c.servingRole(i.resource) && c.failed[i] == ""
 		facts = append(facts, Fact{Subject: subject, Node: i.node, Yes: serves})
 	}
-	for i, isBlocked := range c.blocked {
-		facts = append(facts, Fact{Subject: SubjectCommits, Node: i.node, Yes: !isBlocked})
+	for i, text := range c.fitness {
+		v, isBlocking := blockingValue(text)
+		facts = append(facts, Fact{Subject: SubjectCommits, Node: i.node, Yes: !isBlocking, Stalls: v.HoldsUpPeers()})
 	}
 	members := 0
 	for node := range c.nodes {

@@ -1,6 +1,7 @@
 package incident
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 
@@ -8,11 +9,12 @@ import (
 	"holdfast/internal/nodestate"
 )
 
-// blockingValue parses a value of the fitness attribute, and reports whether commits wait or fail on the node.
-// A joiner does not count, because it has no clients yet. An invalid value counts as that of a good node.
+// blockingValue parses a value of the fitness attribute, and reports whether the verdict would be that clients cannot commit if
+// the node had the floating IP. A joiner does not count, because it has no clients yet. An invalid value counts as that of a good node.
 func blockingValue(text string) (v fitness.Value, isBlocking bool) {
 	v, err := fitness.Parse(text)
-	return v, err == nil && v.BlocksCommits() && v.Cause != fitness.Joining
+	isFull := v.Cause == fitness.DiskFull || v.Cause == fitness.NoConnection
+	return v, err == nil && (v.BlocksCommits() && v.Cause != fitness.Joining || isFull)
 }
 
 // isFitness reports whether the event is a change of a fitness attribute.
@@ -31,11 +33,17 @@ func (c *cluster) blockedDatabase(e Event) string {
 	return c.databaseOfAttribute(e, nodestate.Fitness)
 }
 
+// isBlocked reports whether the agent of a server reports that commits wait or fail.
+func (c *cluster) isBlocked(server instance) bool {
+	_, isBlocking := blockingValue(c.fitness[server])
+	return isBlocking
+}
+
 // isBlockedSince reports whether commits are blocked on a node on which they were not in the state before, or
 // where the floating IP is.
 func (c *cluster) isBlockedSince(before *cluster) bool {
-	for i, isBlocked := range c.blocked {
-		if isBlocked && (!before.blocked[i] || c.hasAddress() && !c.isUp()) {
+	for i := range c.fitness {
+		if c.isBlocked(i) && (!before.isBlocked(i) || c.hasAddress() && !c.isUp()) {
 			return true
 		}
 	}
@@ -55,13 +63,49 @@ func fitnessCause(text string) CauseKind {
 	return DatabaseUnfit
 }
 
+// newCause returns the cause that an event reports. Flow control names no node, because the node that reports it only waits.
+func newCause(r eventCause) Cause {
+	c := Cause{Kind: r.kind, Node: r.event.Node, Resource: r.resource, Evidence: []Evidence{newEvidence(r.event)}}
+	if v, isBlocking := blockingValue(r.event.Change.Value); r.event.isFitness() && isBlocking {
+		c.Reason = v.Cause
+	}
+	if c.Reason == fitness.FlowControl {
+		c.Node = ""
+	}
+	return c
+}
+
+// Stall returns the cause of the kind ClusterStalled, which need not be the main cause; false if there is none.
+func (r Record) Stall() (Cause, bool) {
+	for _, c := range r.causes() {
+		if c.Kind == ClusterStalled {
+			return c, true
+		}
+	}
+	return Cause{}, false
+}
+
+// DescribeStall names what the writes waited for in a stall, for example "a schema change on db2".
+func (c Cause) DescribeStall() string {
+	text := cmp.Or(map[fitness.Cause]string{
+		fitness.SchemaChange: "a schema change", fitness.LongWriteSet: "a large transaction", fitness.FlowControl: "flow control",
+	}[c.Reason], string(c.Reason))
+	if c.Node != "" {
+		text += " on " + c.Node
+	}
+	return text
+}
+
 // fitnessFacts returns the facts of an event for which blockedDatabase returns a resource.
 func fitnessFacts(e Event) []Fact {
 	v, isBlocking := blockingValue(e.Change.Value)
+	before, wasBlocking := blockingValue(e.Change.Before)
 	commits := newFact(e)
-	commits.Subject, commits.Yes = SubjectCommits, !isBlocking
+	commits.Subject, commits.Yes, commits.Stalls = SubjectCommits, !isBlocking, v.HoldsUpPeers()
+	// A wait keeps its beginning when its cause changes, so that time does not show since when the other nodes wait.
+	hasOwnTime := isBlocking && !wasBlocking || v.Cause == fitness.Recovered
 	// Other values have the time of their own cause. A time in the future or long ago is from a wrong clock.
-	if delay := e.At.Wall.Sub(v.Since); (isBlocking || v.Cause == fitness.Recovered) && delay > 0 && delay <= maxReaction {
+	if delay := e.At.Wall.Sub(v.Since); hasOwnTime && delay > 0 && delay <= maxReaction {
 		commits.Since = v.Since
 	}
 	if v.Cause != fitness.Recovered {
@@ -70,7 +114,7 @@ func fitnessFacts(e Event) []Fact {
 	// This also ends a hang that was too short for the attribute that moves the floating IP.
 	server := commits.atSince()
 	server.Subject = SubjectServer
-	if before, _ := blockingValue(e.Change.Before); before.IsStall() { // the server recovered before this stall
+	if before.Level == fitness.Usable { // the server recovered before this wait
 		commits.Since = time.Time{}
 	}
 	return []Fact{commits, server}
@@ -98,6 +142,8 @@ func describeFitness(e Event) string {
 		return fmt.Sprintf("the agent on %s reports the unknown fitness %q", e.Node, e.Change.Value)
 	case v.Level == fitness.Good:
 		return reports + "its server has no problem"
+	case v.IsDesynced:
+		return reports + fmt.Sprintf("writes wait on its desynced server (%s)", v.Cause)
 	case v.IsStall():
 		return reports + fmt.Sprintf("writes wait in the whole cluster (%s)", v.Cause)
 	case v.Cause == fitness.Inconsistent:

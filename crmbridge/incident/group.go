@@ -175,7 +175,7 @@ func (g *grouper) continuesIncident(cause eventCause) bool {
 // an operation is pending, or Pacemaker waits for the node or the unfit server that the cause concerns.
 func (c *cluster) isAtWork(cause eventCause) bool {
 	server := instance{cause.resource, cause.event.Node}
-	return !c.isUpOrDisabled() || c.isChanging() || c.isWaitingFor(server.node) || c.unfit[server] || c.blocked[server]
+	return !c.isUpOrDisabled() || c.isChanging() || c.isWaitingFor(server.node) || c.unfit[server] || c.isBlocked(server)
 }
 
 // isRepeatedBy reports whether a cause repeats a failure: the node whose failure or return began the incident

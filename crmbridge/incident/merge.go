@@ -250,6 +250,9 @@ func addCause(all []Cause, c Cause) []Cause {
 	if exactness(c.Kind) > exactness(same.Kind) {
 		same.Kind = c.Kind
 	}
+	if c.Node != "" && (same.Node == "" || same.Reason == "") { // a stall gets the first node that does more than wait
+		same.Node, same.Reason = c.Node, c.Reason
+	}
 	earlier := slices.Clone(same.Evidence)
 	same.Evidence = nil
 	for _, e := range c.Evidence {

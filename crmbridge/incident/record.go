@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"holdfast/internal/fitness"
 )
 
 // Schema is the version of the record format. Records of version 1, which stored durations, can be
@@ -74,6 +76,17 @@ func (r Record) Occurred() time.Time {
 		return r.Occurrence.At
 	}
 	return r.Begin.At
+}
+
+// IsFailover reports whether the floating IP has moved to another node.
+func (r Record) IsFailover() bool { return r.From != "" && r.To != "" && r.From != r.To }
+
+// IsPlannedFailover reports whether an administrator has moved the floating IP away from a node that had not failed. The
+// incident can still be unplanned, because of a stall or the failure of another node.
+func (r Record) IsPlannedFailover() bool {
+	isRequest := func(c Cause) bool { return c.Kind.Planned() }
+	isFailure := func(c Cause) bool { return c.Kind.Failure() && c.Kind != ClusterStalled && c.Node == r.From }
+	return r.IsFailover() && (r.Planned || slices.ContainsFunc(r.causes(), isRequest) && !slices.ContainsFunc(r.causes(), isFailure))
 }
 
 // isInterrupted reports whether the last interruption of a record has not ended.
@@ -259,10 +272,12 @@ func (k CauseKind) Failure() bool { return !k.Planned() && !k.Neutral() }
 
 // Cause is a failure or a request, with its evidence.
 type Cause struct {
-	Kind     CauseKind  `json:"kind"`
-	Node     string     `json:"node,omitempty"`
-	Resource string     `json:"resource,omitempty"`
-	Evidence []Evidence `json:"evidence"`
+	Kind     CauseKind `json:"kind"`
+	Node     string    `json:"node,omitempty"`
+	Resource string    `json:"resource,omitempty"`
+	// Reason is why commits waited or failed, if an agent has reported it.
+	Reason   fitness.Cause `json:"reason,omitempty"`
+	Evidence []Evidence    `json:"evidence"`
 }
 
 // Evidence is one event that supports a cause.

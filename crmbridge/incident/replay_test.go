@@ -91,6 +91,9 @@ func printRecord(w io.Writer, r Record) {
 	if r.Open {
 		word += ", open"
 	}
+	if stall, isStalled := r.Stall(); isStalled {
+		word += ", " + string(stall.Reason)
+	}
 	fmt.Fprintf(w, "%s.%d %s %s %s: %s, %s\n", r.ID, r.Revision, r.Cause.Kind, r.Cause.Node, r.Cause.Resource, word, r.Outcome)
 	if r.From != "" || r.To != "" {
 		fmt.Fprintf(w, "  address       %s -> %s\n", r.From, r.To)

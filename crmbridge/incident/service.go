@@ -42,13 +42,24 @@ func (s *serviceHistory) stateAt(t time.Time) serviceState {
 	for node, address := range s.address {
 		switch {
 		case !address.states(true, t), s.server[node].states(false, t):
-		case s.commits[node].states(false, t), s.isWaiting(node, t):
+		case s.commits[node].states(false, t), s.isWaiting(node, t), s.isStalled(t):
 			best = noCommits
 		default:
 			return serviceUp
 		}
 	}
 	return best
+}
+
+// isStalled reports whether any server holds up the writes of all at a time. The agent on the node with the floating IP does
+// not always detect this. The report about a server that has failed or left is out of date.
+func (s *serviceHistory) isStalled(t time.Time) bool {
+	for node, commits := range s.commits {
+		if f, _ := commits.at(t); f.Stalls && s.server[node].states(true, t) {
+			return true
+		}
+	}
+	return false
 }
 
 // isWaiting reports whether the server on a node cannot commit at a time. If the log of that server

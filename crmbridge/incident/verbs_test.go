@@ -273,13 +273,14 @@ func setAddress(e *Event, kind Kind, words []string) {
 	}
 }
 
-// parseFitness returns the value of the attribute for "good", or for LEVEL,CAUSE,SECONDS.
+// parseFitness returns the value of the attribute for "good", or for LEVEL,CAUSE,SECONDS[,desynced].
 func parseFitness(word string) string {
 	if word == "good" {
 		return ""
 	}
 	w := strings.Split(word, ",")
-	return fitness.Value{Level: fitness.Level(w[0]), Cause: fitness.Cause(w[1]), Since: noon().Add(seconds(w[2]))}.String()
+	since := noon().Add(seconds(w[2]))
+	return fitness.Value{Level: fitness.Level(w[0]), Cause: fitness.Cause(w[1]), Since: since, IsDesynced: len(w) > 3}.String()
 }
 
 // parseView parses STATUS [MEMBERS].

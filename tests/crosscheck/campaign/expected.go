@@ -143,7 +143,7 @@ func OnlyClientsNotice(fault string) bool {
 }
 
 // matches reports whether a record has the right cause on one of the targets, or with anyNode on
-// any node. A stall of the cluster has no node.
+// any node. Any node can report a stall of the cluster.
 func (e expectation) matches(r incident.Record, targets []string) bool {
 	anyNode := e.anyNode || r.Cause.Kind == incident.ClusterStalled
 	return slices.Contains(e.causes, r.Cause.Kind) && (anyNode || slices.Contains(targets, r.Cause.Node))
