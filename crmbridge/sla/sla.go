@@ -62,10 +62,10 @@ type Verdict struct {
 	Down         time.Duration `json:"down"`
 	PlannedDown  time.Duration `json:"planned_down"` // of Down
 	Availability float64       `json:"availability"` // share of Measured, 0 to 1
-	Failovers    int           `json:"failovers"`    // failures with an interruption
-	Planned      int           `json:"planned"`      // planned incidents with an interruption
-	Longest      time.Duration `json:"longest"`
-	Ongoing      bool          `json:"ongoing"` // the service is interrupted now
+	Failovers    int           `json:"failovers"`    // unplanned moves of the floating IP to another node
+	Planned      int           `json:"planned"`      // planned ones
+	Longest      time.Duration `json:"longest"`      // the interruptions of one incident, as history adds them
+	Ongoing      bool          `json:"ongoing"`      // the service is interrupted now
 	MTTD         Mean          `json:"mttd"`
 	MTTR         Mean          `json:"mttr"`
 	Causes       []CauseGroup  `json:"causes"`
@@ -109,6 +109,8 @@ type CauseGroup struct {
 	Longest   time.Duration      `json:"longest"`
 	MTTD      Mean               `json:"mttd"`
 	MTTR      Mean               `json:"mttr"`
+	// Stalls are the reasons of the stalls that interrupted the service in these incidents, such as schema-change.
+	Stalls []string `json:"stalls,omitempty"`
 }
 
 // Compare compares the availability with an objective, in the window of the terms. records are
@@ -142,7 +144,6 @@ func Compare(terms Terms, records []incident.Record, covered []Span, now time.Ti
 	v.Measured = totalLength(recorded) - totalLength(Merge(possible))
 	v.Unmeasured = v.Window - v.Measured
 	for _, s := range Merge(all) {
-		v.Longest = max(v.Longest, s.Length())
 		v.Ongoing = v.Ongoing || s.To.Equal(now)
 	}
 	if v.Measured > 0 {
@@ -152,6 +153,7 @@ func Compare(terms Terms, records []incident.Record, covered []Span, now time.Ti
 		v.Used -= v.PlannedDown
 	}
 	v.Left = v.Budget - v.Used
+	v.countFailovers(records)
 	v.summarize(groups)
 	v.Outcome, v.Reason = slo.CompareBudget(slo.Usage{
 		Budget: v.Budget, Used: v.Used, Measured: v.Measured, Unmeasured: v.Unmeasured, Ongoing: v.Ongoing,
@@ -196,9 +198,31 @@ func (v *Verdict) considerUnread(possible []Span, unread []string, now time.Time
 	}
 }
 
+// countFailovers counts the incidents in which the floating IP has moved. The short waits while another node leaves or joins
+// are no failovers. A failover across the end of a window counts only where it began.
+func (v *Verdict) countFailovers(records []incident.Record) {
+	var last incident.Record
+	for _, r := range records {
+		if r.From == "" && r.To != "" { // the service has started, on any node
+			last = r
+		}
+		if !r.IsFailover() || r.From == last.From && r.To == last.To { // incidents that overlap have the same move
+			continue
+		}
+		last = r
+		switch at := r.Occurred(); {
+		case at.Before(v.From) || !at.Before(v.To):
+		case r.IsPlannedFailover():
+			v.Planned++
+		default:
+			v.Failovers++
+		}
+	}
+}
+
 // countIncident adds an incident and its outage, the time without service, to the group of its
-// cause. If there was an outage, it also counts the incident in the verdict. It does not change
-// v.Down, because the outages of incidents may overlap. Only failures count for MTTD and MTTR.
+// cause. It does not change v.Down, because the outages of incidents may overlap. Only failures
+// count for MTTD and MTTR.
 func (v *Verdict) countIncident(r incident.Record, outage []Span, groups map[incident.CauseKind]*CauseGroup) {
 	g := groups[r.Cause.Kind]
 	if g == nil {
@@ -209,13 +233,9 @@ func (v *Verdict) countIncident(r incident.Record, outage []Span, groups map[inc
 	g.Planned = g.Planned && r.Planned
 	down := totalLength(outage)
 	g.Down += down
-	g.Longest = max(g.Longest, down)
-	switch {
-	case down == 0, r.Cause.Kind.Neutral() && r.Outcome == incident.Waited: // while a returned node joins
-	case r.Planned:
-		v.Planned++
-	default:
-		v.Failovers++
+	g.Longest, v.Longest = max(g.Longest, down), max(v.Longest, down)
+	if stall, _ := r.Stall(); stall.Reason != "" && down > 0 && !slices.Contains(g.Stalls, string(stall.Reason)) {
+		g.Stalls = append(g.Stalls, string(stall.Reason))
 	}
 	if r.Planned || r.Cause.Kind.Neutral() {
 		return

@@ -21,7 +21,7 @@ func failover(id string, ago, down time.Duration, cause incident.CauseKind) inci
 		Begin: incident.Point{At: begin}, End: incident.Point{At: begin.Add(down)},
 		Occurrence:  incident.Point{At: begin, Basis: incident.Measured},
 		Detection:   incident.Point{At: begin.Add(down / 2)},
-		ServiceBack: incident.Point{At: begin.Add(down)},
+		ServiceBack: incident.Point{At: begin.Add(down)}, From: "db1", To: "after " + ago.String(),
 	}
 	if down > 0 {
 		r.Interruptions = []incident.Interruption{{From: r.Occurrence, Address: r.ServiceBack, To: r.ServiceBack}}
@@ -191,6 +191,65 @@ func TestMTTDAndMTTR(t *testing.T) {
 	}
 	if v.Failovers != 3 || v.Planned != 1 || v.Longest != 6*time.Second || len(v.Causes) != 3 || v.Causes[0].Cause != incident.DatabaseDied {
 		t.Errorf("failovers %d, planned %d, longest %v, causes %+v", v.Failovers, v.Planned, v.Longest, v.Causes)
+	}
+}
+
+// TestFailoversAndStalls: only a move of the floating IP is a failover, but each interruption uses the budget.
+func TestFailoversAndStalls(t *testing.T) {
+	waited := func(ago, down time.Duration, cause incident.CauseKind) incident.Record {
+		r := failover("w", ago, down, cause)
+		r.To, r.Outcome = r.From, incident.Waited
+		return r
+	}
+	index := waited(time.Minute, 13600*time.Millisecond, incident.ClusterStalled)
+	index.Cause.Reason = "schema-change"
+	records := []incident.Record{index, waited(2*time.Minute, time.Second, incident.NodeLost)}
+	for i := range time.Duration(3) {
+		records = append(records, failover("a", (i+1)*time.Hour, time.Second, incident.NodeLost),
+			waited((i+1)*time.Hour-time.Minute, time.Second, incident.NodeReturned))
+	}
+	for i := range time.Duration(2) {
+		records = append(records, failover("b", (i+5)*time.Hour, time.Second, incident.NodeStandby),
+			waited((i+5)*time.Hour-time.Minute, time.Second, incident.StandbyOver))
+	}
+	v := Compare(Terms{Objective: objective("99.9%"), Window: day}, records, always(), now())
+	if v.Failovers != 3 || v.Planned != 2 || v.Down != index.Interruption()+11*time.Second || v.Longest != index.Interruption() {
+		t.Errorf("%d unplanned, %d planned, down for %v, longest %v", v.Failovers, v.Planned, v.Down, v.Longest)
+	}
+	if g := v.Causes[0]; g.Cause != incident.ClusterStalled || strings.Join(g.Stalls, " ") != "schema-change" {
+		t.Errorf("the first cause is %+v, want the schema change", g)
+	}
+}
+
+func TestMoveInTwoIncidentsCountsOnce(t *testing.T) {
+	died := failover("a", time.Hour, time.Minute, incident.DatabaseDied)
+	over := failover("b", time.Hour-time.Second, 0, incident.MaintenanceOver)
+	over.To = died.To
+	v := Compare(Terms{Objective: objective("99.9%"), Window: day}, []incident.Record{died, over}, always(), now())
+	if v.Failovers != 1 || v.Planned != 0 {
+		t.Errorf("%d unplanned, %d planned; want 1 and 0", v.Failovers, v.Planned)
+	}
+}
+
+func TestKindOfFailover(t *testing.T) {
+	move := func(also incident.CauseKind, node string) incident.Record {
+		r := failover("a", time.Hour, time.Second, incident.ResourceMoved)
+		r.Planned, r.Also = false, []incident.Cause{{Kind: also, Node: node}}
+		return r
+	}
+	for name, c := range map[string]struct {
+		record             incident.Record
+		unplanned, planned int
+	}{
+		"a move during a stall":             {move(incident.ClusterStalled, "db1"), 0, 1},
+		"a move while another node fails":   {move(incident.NodeLost, "db3"), 0, 1},
+		"a move away from a dead server":    {move(incident.DatabaseDied, "db1"), 1, 0},
+		"a failover just before the window": {failover("a", day+time.Second, time.Minute, incident.NodeLost), 0, 0},
+	} {
+		v := Compare(Terms{Objective: objective("99.9%"), Window: day}, []incident.Record{c.record}, always(), now())
+		if v.Failovers != c.unplanned || v.Planned != c.planned {
+			t.Errorf("%s: %d unplanned, %d planned; want %d and %d", name, v.Failovers, v.Planned, c.unplanned, c.planned)
+		}
 	}
 }
 
