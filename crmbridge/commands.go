@@ -34,8 +34,7 @@ func historyCommand(now time.Time) *cobra.Command {
 		Long: `Lists the incidents: cause, node, resource, whether the incident was planned,
 the interruption of the service, and the nodes that recorded the incident.
 
-The command reads the journal of this node. For the time before its oldest
-entry, it reads the kept records of all nodes.`,
+The command merges the records of all nodes, as crmbridge sla does.`,
 		Example: `  crmbridge history --unplanned --since 7d`,
 		RunE: func(c *cobra.Command, _ []string) error {
 			if f.Planned && f.Unplanned {
@@ -49,11 +48,12 @@ entry, it reads the kept records of all nodes.`,
 			case isLast:
 				h, err = report.ReadLast(c.Context())
 			default:
-				h, err = o.readNode(c.Context(), f.Period.From, c.ErrOrStderr())
+				h, err = o.readCluster(c.Context(), f.Period, f.Period.From)
 			}
 			if err != nil {
 				return err
 			}
+			h.PrintProblems(c.ErrOrStderr())
 			records := h.Select(f)
 			if o.output == "json" {
 				return cli.PrintJSON(c.OutOrStdout(), records)
@@ -92,13 +92,14 @@ use crm_simulate(8).`,
 			return nil
 		},
 		RunE: func(c *cobra.Command, args []string) error {
-			h, err := o.readNode(c.Context(), time.Time{}, c.ErrOrStderr())
+			h, err := o.readCluster(c.Context(), sla.Span{To: o.now}, time.Time{})
 			if err != nil {
 				return err
 			}
+			h.PrintProblems(c.ErrOrStderr())
 			records, err := h.Find(args[0])
-			if err != nil && len(o.journals) == 0 { // a report also has the incidents that only other nodes have recorded
-				if h, err = o.readCluster(c.Context(), sla.Span{To: o.now}); err == nil {
+			if err != nil && len(o.journals) == 0 { // the merge drops the ID with which a node has recorded its own return
+				if h, err = o.readNode(c.Context()); err == nil {
 					records, err = h.Find(args[0])
 				}
 			}
@@ -118,7 +119,7 @@ use crm_simulate(8).`,
 
 // suggestIncidents returns the ID and a summary of each incident in the journals.
 func (o *readOptions) suggestIncidents(ctx context.Context) []string {
-	h, err := o.readNode(ctx, time.Time{}, io.Discard)
+	h, err := o.readNode(ctx)
 	if err != nil {
 		return nil
 	}
@@ -140,6 +141,10 @@ func slaCommand(now time.Time) *cobra.Command {
 number of failovers, the mean time to detect (MTTD), the mean time to recover
 (MTTR), and the remaining error budget. The exit status states whether the
 objective is met: see EXIT STATUS in crmbridge(8).
+
+A failover is an incident after which another node has the floating IP. All
+interruptions use the error budget, also those without a failover: a stall, or
+the wait while a node leaves or joins.
 
 The command reads the records of the whole cluster, which each node keeps for
 13 months, and names the nodes that do not answer. Time counts as measured only
@@ -175,7 +180,7 @@ func (o *readOptions) compare(c *cobra.Command, p objectiveOptions) error {
 	if err != nil {
 		return err
 	}
-	h, err := o.readCluster(c.Context(), terms.Span(o.now))
+	h, err := o.readCluster(c.Context(), terms.Span(o.now), time.Time{})
 	if err != nil {
 		return err
 	}
@@ -220,7 +225,7 @@ the same as in the output of crmbridge sla.`,
 			if err != nil {
 				return err
 			}
-			h, err := o.readCluster(c.Context(), terms.Span(o.now))
+			h, err := o.readCluster(c.Context(), terms.Span(o.now), time.Time{})
 			if err != nil {
 				return err
 			}

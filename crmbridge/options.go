@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"time"
 
@@ -49,26 +48,23 @@ func (o *readOptions) printer(out io.Writer) report.Printer {
 	return report.Printer{Out: out, Now: o.zonedNow()}
 }
 
-// readNode reads the given journals; or that of this node, and the kept records that are older. It prints to warnings which
-// of these cannot be read.
-func (o *readOptions) readNode(ctx context.Context, since time.Time, warnings io.Writer) (report.History, error) {
-	h, err := report.Read(ctx, since, o.now, o.journals...)
+// readNode reads the given journals; or that of this node, and the kept records that are older. It waits for no other node.
+func (o *readOptions) readNode(ctx context.Context) (report.History, error) {
+	h, err := report.Read(ctx, time.Time{}, o.now, o.journals...)
 	if err != nil || len(o.journals) > 0 {
 		return h, err
 	}
-	h, problems := h.WithOlder(archive.In(o.state), since, o.now)
-	for _, problem := range problems {
-		fmt.Fprintln(warnings, problem)
-	}
+	h, _ = h.WithOlder(archive.In(o.state), time.Time{}, o.now) // readCluster reports the files that cannot be read
 	return h, nil
 }
 
-// readCluster reads the given journals, or the records of all nodes.
-func (o *readOptions) readCluster(ctx context.Context, window sla.Span) (report.History, error) {
+// readCluster reads the given journals, or the records of all nodes. since is that of [report.Read]; it must be zero if
+// the measured time is needed.
+func (o *readOptions) readCluster(ctx context.Context, window sla.Span, since time.Time) (report.History, error) {
 	if len(o.journals) > 0 {
-		return report.Read(ctx, time.Time{}, o.now, o.journals...)
+		return report.Read(ctx, since, o.now, o.journals...)
 	}
-	return report.ReadCluster(ctx, archive.In(o.state), window, o.now)
+	return report.ReadCluster(ctx, archive.In(o.state), window, since, o.now)
 }
 
 // addFilter defines the options that select incidents. Without --until, the period ends in a year,

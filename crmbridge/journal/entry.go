@@ -134,7 +134,10 @@ func Summarize(r incident.Record) string {
 	case r.Outcome == incident.Unaffected && r.To != "": // "" before the service was first started
 		text += "; the service was not interrupted"
 	}
-	if r.From != r.To && r.From != "" && r.To != "" {
+	if stall, _ := r.Stall(); stall.Reason != "" && len(r.Interruptions) > 0 {
+		text += "; " + stall.DescribeStall() + " held up the writes"
+	}
+	if r.IsFailover() {
 		text += fmt.Sprintf("; the floating IP moved from %s to %s", r.From, r.To)
 	}
 	if r.Open {

@@ -2,6 +2,8 @@ package report
 
 import (
 	"context"
+	"fmt"
+	"io"
 	"maps"
 	"os"
 	"slices"
@@ -16,8 +18,8 @@ import (
 )
 
 // ReadCluster reads what all nodes have kept about a window. It reads this node's journal only if the daemon does
-// not confirm that it has kept all of it.
-func ReadCluster(ctx context.Context, store archive.Store, window sla.Span, now time.Time) (History, error) {
+// not confirm that it has kept all of it; since is then that of [Read].
+func ReadCluster(ctx context.Context, store archive.Store, window sla.Span, since, now time.Time) (History, error) {
 	g := archive.Gather(ctx, store, archive.Group.Ask, window)
 	if err := ctx.Err(); err != nil {
 		return History{}, err
@@ -30,7 +32,7 @@ func ReadCluster(ctx context.Context, store archive.Store, window sla.Span, now 
 		}
 	}
 	if err != nil || !slices.ContainsFunc(g.Peers, func(p archive.Peer) bool { return p.Host == host && p.HasJournal }) {
-		if h, err = Read(ctx, time.Time{}, now); err != nil {
+		if h, err = Read(ctx, since, now); err != nil {
 			return History{}, err
 		}
 	}
@@ -56,6 +58,13 @@ func (h History) withCluster(g archive.Gathered, members []string) History {
 	h.members = members
 	h.silent = slices.DeleteFunc(slices.Clone(members), func(node string) bool { return hasAnswered(g.Peers, node) })
 	return h
+}
+
+// PrintProblems prints which records could not be read.
+func (h History) PrintProblems(out io.Writer) {
+	for _, problem := range h.problems {
+		fmt.Fprintln(out, problem)
+	}
 }
 
 func hasAnswered(peers []archive.Peer, node string) bool {

@@ -46,6 +46,7 @@ func (p Printer) PrintPage(page Page, version string) error {
 		"interrupted": interruptedText,
 		"budgetLeft":  budgetLeftText,
 		"clockState":  p.clockText,
+		"reasons":     reasonsText,
 		"causeName":   func(k incident.CauseKind) string { return strings.ReplaceAll(string(k), "-", " ") },
 		"observer":    p.observerText,
 		"join":        strings.Join,

@@ -3,6 +3,7 @@ package report
 import (
 	"fmt"
 	"io"
+	"strings"
 	"time"
 
 	"holdfast/crmbridge/incident"
@@ -62,6 +63,14 @@ func meanText(m sla.Mean) string {
 	return fmt.Sprintf("%s (of %d)", formatDuration(m.Mean), m.Of)
 }
 
+// reasonsText returns the reasons of the stalls in a group, in parentheses after a blank; or "".
+func reasonsText(g sla.CauseGroup) string {
+	if len(g.Stalls) == 0 {
+		return ""
+	}
+	return " (" + strings.Join(g.Stalls, ", ") + ")"
+}
+
 // plannedText returns yes or no, or "-" for causes that are neither a failure nor planned.
 func plannedText(planned bool, cause incident.CauseKind) string {
 	switch {
@@ -83,6 +92,9 @@ func serviceText(x incident.Record) string {
 	case x.Outcome == incident.Down, x.Outcome == incident.Halted:
 	case x.Interruption() > 0:
 		text = "interrupted " + formatDuration(x.Interruption())
+	}
+	if stall, _ := x.Stall(); stall.Reason != "" && len(x.Interruptions) > 0 {
+		text += " (" + stall.DescribeStall() + ")"
 	}
 	if len(x.Unread) > 0 {
 		text = "possibly " + text

@@ -38,7 +38,8 @@ func (p Printer) PrintVerdict(v sla.Verdict) {
 	fmt.Fprintln(p.Out)
 	fmt.Fprintln(w, "CAUSE\tINCIDENTS\tPLANNED\tINTERRUPTED\tLONGEST\tMTTD\tMTTR")
 	for _, c := range v.Causes {
-		fmt.Fprintf(w, "%s\t%d\t%s\t%s\t%s\t%s\t%s\n", c.Cause, c.Incidents, plannedText(c.Planned, c.Cause), interruptedText(c.Down), interruptedText(c.Longest), meanText(c.MTTD), meanText(c.MTTR))
+		fmt.Fprintf(w, "%s%s\t%d\t%s\t%s\t%s\t%s\t%s\n", c.Cause, reasonsText(c), c.Incidents, plannedText(c.Planned, c.Cause),
+			interruptedText(c.Down), interruptedText(c.Longest), meanText(c.MTTD), meanText(c.MTTR))
 	}
 	_ = w.Flush() // like every print to a terminal
 }

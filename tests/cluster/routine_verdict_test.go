@@ -75,12 +75,13 @@ func testAlerts(t *testing.T, f *fixture) {
 	f.purgeCrmbridge(t)
 }
 
-// checkLastIncident compares the quick way to the last incident with the whole history.
+// checkLastIncident compares the quick way to the last incident with the whole history of the node.
 func (f *fixture) checkLastIncident(t *testing.T, node string) {
 	t.Helper()
 	waitUntil(t, f.timeout, "the last incident in the status", func(ctx context.Context) (string, bool) {
 		var records []struct{ ID string }
-		history, _ := f.Exec(ctx, node, "crmbridge", "history", "--output", "json")
+		history, _ := f.Exec(ctx, node, "sh", "-ec",
+			"journalctl -o export SYSLOG_IDENTIFIER=crmbridge > $0; crmbridge history --journal $0 --output json", "/tmp/own.export")
 		text, _ := f.Exec(ctx, node, "holdfast-cluster", "status")
 		return text, json.Unmarshal([]byte(history), &records) == nil && len(records) > 1 && strings.Contains(text, "crmbridge show "+records[len(records)-1].ID)
 	})
