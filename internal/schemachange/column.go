@@ -92,7 +92,7 @@ func lossCondition(old, now Column) string {
 	hasDate := old.is("date", "datetime", "timestamp")
 	switch {
 	case isWidening(old, now):
-	case now.IsGenerated, hasDate && now.is("time", "year"):
+	case now.IsGenerated, hasDate && now.is("time", "year"), old.is("enum", "set") && now.Digits > 0:
 		addf("%s IS NOT NULL")
 	case now.integerRank() >= 0, now.is("year", "bit"):
 		addf("%s <> ROUND(%[1]s)")
@@ -105,10 +105,10 @@ func lossCondition(old, now Column) string {
 		}
 	case now.is("date"):
 		addf("CAST(%s AS DATETIME(6)) <> CAST(%[1]s AS DATE)")
-	case now.is("datetime", "timestamp"):
-		addf("CAST(%s AS DATETIME(6)) <> CAST(%[1]s AS DATETIME(%d))", now.Fraction)
-	case now.is("time"):
-		addf("CAST(%s AS TIME(6)) <> CAST(%[1]s AS TIME(%d))", now.Fraction)
+	case now.is("datetime", "timestamp", "time"): // in a comparison, a CAST keeps all digits
+		addf("MICROSECOND(%s) MOD POW(10, %d) <> 0", 6-now.Fraction)
+	case now.is("enum"):
+		addf("BINARY CONVERT(%s USING utf8mb4) NOT IN %s", strings.TrimPrefix(now.FullType, "enum"))
 	case now.is("char"): // it drops blanks at the end
 		addf("CHAR_LENGTH(%s) > %d OR %[1]s LIKE '%% '", now.Characters)
 	case now.is("varchar"):

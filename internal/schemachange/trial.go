@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"holdfast/internal/commitmark"
 	"holdfast/internal/ddl"
 	"holdfast/internal/sqltext"
 )
@@ -24,8 +25,8 @@ type Shape struct {
 	Columns []Column
 }
 
-// TrialTable exists on one node for a moment. Neither a comparison nor a backup's proof looks at its database.
-var TrialTable = sqltext.TableName{Database: "mysql", Table: "holdfast_trial"} //nolint:gochecknoglobals // a constant
+// TrialTable exists on one node for a moment, so the comparison of the nodes leaves it out. The database mysql would refuse some tables.
+var TrialTable = sqltext.TableName{Database: commitmark.Database, Table: "holdfast_trial"} //nolint:gochecknoglobals // a constant
 
 // triedClauses returns the clauses that concern no other table, which the copy has no relations to.
 func (c Change) triedClauses(t Table) (tried []sqltext.Tokens, isWhole bool) {

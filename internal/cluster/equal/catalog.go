@@ -19,6 +19,7 @@ import (
 	"holdfast/internal/definition"
 	"holdfast/internal/equality"
 	"holdfast/internal/mariadb"
+	"holdfast/internal/schemachange"
 	"holdfast/internal/sqltext"
 )
 
@@ -190,6 +191,9 @@ func (c *catalog) refresh(ctx context.Context, conn *mariadb.Conn) error {
 	listed := map[sqltext.TableName]bool{}
 	for _, row := range names {
 		name := sqltext.TableName{Database: row[0], Table: row[1]}
+		if name == schemachange.TrialTable {
+			continue
+		}
 		old := c.files[name]
 		stamp, modified, hasNoTriggers := readStamp(filepath.Join(row[2:]...))
 		if listed[name] = true; stamp != "" && stamp == old.stamp && !old.isStale {
