@@ -28,7 +28,9 @@ type replicaLab struct {
 	guide   []commandBlock
 }
 
-func testReplica(t *testing.T, f *fixture) {
+// bootReplica boots the spare machine, whose server is no replica yet.
+func (f *fixture) bootReplica(t *testing.T) replicaLab {
+	t.Helper()
 	r := replicaLab{f, lab.Spare().Name, readGuideBlocks(t, "replicas.md", 2)}
 	if err := f.CreateMachine(t.Context(), r.replica); err != nil {
 		t.Fatal(err)
@@ -36,6 +38,24 @@ func testReplica(t *testing.T, f *fixture) {
 	if _, err := f.WaitBooted(t.Context(), r.replica); err != nil {
 		t.Fatal(err)
 	}
+	return r
+}
+
+// setUpReplica copies the data of the holder and starts the replica, as the guide does.
+func (r replicaLab) setUpReplica(t *testing.T, holder string) {
+	t.Helper()
+	r.run(t, holder, "bash", "-ec", r.guide[0].commands)
+	for _, file := range []string{"/root/holdfast-ca.pem", "/root/replica.mbs"} {
+		text := strings.NewReader(r.run(t, holder, "sh", "-ec", "gzip --fast <"+file+" | base64"))
+		if _, err := r.ExecInput(t.Context(), r.replica, text, "sh", "-ec", "base64 --decode | gunzip >"+file); err != nil {
+			t.Fatal(err)
+		}
+	}
+	r.run(t, r.replica, "bash", "-ec", r.guide[1].commands)
+}
+
+func testReplica(t *testing.T, f *fixture) {
+	r := f.bootReplica(t)
 	f.runSQL(t, "db1", `CREATE TABLE app.log (id INT AUTO_INCREMENT PRIMARY KEY, note TEXT, f FLOAT DEFAULT 1.2345678); CREATE SEQUENCE app.numbers NOCACHE;
 		CREATE USER writer IDENTIFIED BY 'writer'; GRANT ALL ON app.* TO writer`)
 	for _, step := range []struct {
@@ -163,14 +183,7 @@ func (r replicaLab) testDifferentGTIDs(t *testing.T) {
 	early := r.runSQL(t, holder, "SELECT @@gtid_binlog_pos")
 	r.runSQL(t, holder, strings.Repeat(insertLog, 5))
 
-	r.run(t, holder, "bash", "-ec", r.guide[0].commands)
-	for _, file := range []string{"/root/holdfast-ca.pem", "/root/replica.mbs"} {
-		text := strings.NewReader(r.run(t, holder, "sh", "-ec", "gzip --fast <"+file+" | base64"))
-		if _, err := r.ExecInput(t.Context(), r.replica, text, "sh", "-ec", "base64 --decode | gunzip >"+file); err != nil {
-			t.Fatal(err)
-		}
-	}
-	r.run(t, r.replica, "bash", "-ec", r.guide[1].commands)
+	r.setUpReplica(t, holder)
 	r.compare(t)
 	r.waitFinding(t, "gtids +the nodes have the same GTID at the position")
 	if r.countDeletions(t, holder) > 0 || r.countDeletions(t, differing) == 0 {

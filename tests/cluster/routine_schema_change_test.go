@@ -3,110 +3,129 @@
 package cluster
 
 import (
-	"bufio"
-	"context"
-	"fmt"
-	"io"
-	"os"
-	"os/exec"
 	"strings"
 	"testing"
 
 	"holdfast/tests/lab"
 )
 
-const schemaGuide = "schema-changes.md"
-
-// recipe returns a block of the guide as a command outside the nodes.
-func (f *fixture) recipe(t *testing.T, part string) *exec.Cmd {
-	t.Helper()
-	return f.asShop(t, findCommands(t, schemaGuide, part))
-}
-
-// asShop returns commands that run outside the nodes, beside the option file of the guide.
-func (f *fixture) asShop(t *testing.T, commands string) *exec.Cmd {
-	t.Helper()
-	cmd := f.Client(t.Context(), "bash", "-ec", commands)
-	cmd.Dir, cmd.Stdout, cmd.Stderr = t.TempDir(), t.Output(), t.Output()
-	must(t, os.WriteFile(cmd.Dir+"/shop.cnf", []byte("[client]\nuser=shop\npassword="+chaosPassword+"\n"), 0o600))
-	return cmd
-}
-
-// changeOrders starts a client that changes shop.orders. The result stops it; the client then compares the table with its own copy.
-func (f *fixture) changeOrders(t *testing.T) (verify func()) {
-	t.Helper()
-	cmd := f.Client(t.Context(), "/usr/bin/python3", "-B", applications+"order_changes.py", lab.FloatingIP, "shop", chaosPassword)
-	cmd.Stderr = t.Output()
-	input, err := cmd.StdinPipe()
-	must(t, err)
-	output, err := cmd.StdoutPipe()
-	must(t, err)
-	must(t, cmd.Start())
-	lines := bufio.NewReader(output)
-	_, err = lines.ReadString('\n')
-	must(t, err)
-	return func() {
-		t.Helper()
-		must(t, input.Close())
-		summary, _ := io.ReadAll(lines) // Wait has the failure
-		t.Logf("%s", summary)
-		must(t, cmd.Wait())
+// schemaCases are about changes of large tables, with holdfast-cluster alter and through the proxy.
+func schemaCases() []routineCase {
+	return []routineCase{
+		{name: "schema-change", expected: "alter changes a table while a client writes, and leaves nothing behind", run: testSchemaChange},
+		{name: "schema-migrations", expected: "no writer gets an error from a migration through the proxy", run: testSchemaMigrations},
+		{name: "schema-faults", expected: "after a fault, a job ends or is undone, and the nodes are equal", run: testSchemaFaults},
+		{name: "schema-restore", expected: "a replica and a restore get the right indexes", run: testSchemaRestore, ownCluster: true},
 	}
 }
 
 func testSchemaChange(t *testing.T, f *fixture) {
-	const (
-		tool = "pt-online-schema-change --execute"
-		form = `SELECT COLUMN_TYPE FROM information_schema.COLUMNS WHERE TABLE_SCHEMA = 'shop' AND TABLE_NAME = 'orders' AND COLUMN_NAME = 'total';
-			SHOW TABLES FROM shop; SHOW TRIGGERS FROM shop;
-			SELECT TABLE_NAME, REFERENCED_TABLE_NAME FROM information_schema.REFERENTIAL_CONSTRAINTS WHERE CONSTRAINT_SCHEMA = 'shop'`
-		rest = "\ncustomers\norders\norders\tcustomers"
+	s := newSchemaLab(t, f)
+	s.installCopyTool(t)
+	s.runSteps(t,
+		schemaStep{"dry-run", schemaLab.testDryRun},
+		schemaStep{"refusals", schemaLab.testRefusals},
+		schemaStep{"index", schemaLab.testIndex},
+		schemaStep{"foreign-key-index", schemaLab.testForeignKeyIndex},
+		schemaStep{"optimize", schemaLab.testOptimize},
+		schemaStep{"instant", schemaLab.testInstant},
+		schemaStep{"copy", schemaLab.testCopy},
+		schemaStep{"abort", schemaLab.testAbort},
 	)
-	f.createOwner(t, "shop")
-	holder, _ := f.holder(t) // its clients do not wait for the writes of another node
-	f.runSQL(t, holder, `USE shop; CREATE TABLE customers (id INT PRIMARY KEY, visits INT); INSERT INTO customers SELECT seq, 0 FROM seq_1_to_100;
-		CREATE TABLE orders (id INT PRIMARY KEY, customer INT NOT NULL REFERENCES customers (id), total INT NOT NULL);
-		INSERT INTO orders SELECT seq, 1 + seq % 100, 0 FROM seq_1_to_300000`)
-	appliers := f.runSQL(t, "db1", "SELECT @@wsrep_slave_threads")
-	useOneApplier := func() {
-		must(t, f.runOnAllNodes(t.Context(), "sh", "-ec", findCommands(t, schemaGuide, "wsrep_slave_threads")))
-	}
-	// interrupt runs the tool until it has copied some rows, and then causes a failover. The tool may fail or go on.
-	interrupt := func(failOver func(holder, other string)) {
-		holder, others := f.holder(t)
-		run := f.recipe(t, tool)
-		must(t, run.Start())
-		waitUntil(t, f.timeout, "the first rows of the copy", func(ctx context.Context) (string, bool) {
-			out, err := f.Exec(ctx, holder, "mariadb", "-Ne", "SELECT COUNT(*) > 5000 FROM shop._orders_new")
-			return fmt.Sprint(out, err), strings.TrimSpace(out) == "1"
-		})
-		failOver(holder, others[0])
-		if err := run.Wait(); err == nil {
-			t.Fatal("the tool has succeeded, so the failover came too late to test the remedy")
-		}
-		must(t, f.recipe(t, "DROP TRIGGER").Run())
-		f.waitHealthy(t, others[0])
-		f.waitSynced(t)
-		f.checkEverywhere(t, form, "int(11)"+rest)
-		useOneApplier()
-	}
+	s.dropShop(t)
+}
 
-	useOneApplier()
-	verify := f.changeOrders(t)
-	must(t, f.recipe(t, "ALGORITHM=INSTANT").Run())
-	interrupt(func(string, string) { f.powerOn(t, f.failOver(t)) })
-	interrupt(func(holder, other string) {
-		f.run(t, other, "pcs", "resource", "ban", "vip", holder, "--wait=200")
-		f.run(t, other, "pcs", "resource", "clear", "vip")
-	})
-	verify()
+func (s schemaLab) testDryRun(t *testing.T) {
+	_, others := s.fillShop(t, fewOrders)
+	if room := s.alter(t, others[0], "node-by-node", addCreatedIndex, "--dry-run").Room; room.Data <= 0 || room.Temporary <= 0 {
+		t.Errorf("the index needs the room %+v, want some for the data and some to sort", room)
+	}
+	if room := s.alter(t, others[0], "copy", widenTotal, "--dry-run").Room; room.Data <= 0 {
+		t.Errorf("the copy needs the room %+v, want some for the data", room)
+	}
+	s.alter(t, others[0], "as-it-is", "ALTER TABLE orders ADD note TEXT", "--dry-run")
+	s.checkShop(t)
+}
 
-	verify = f.changeOrders(t)
-	must(t, f.recipe(t, tool).Run())
-	must(t, f.recipe(t, "DROP TRIGGER").Run()) // an operator who is unsure runs it anyway
-	verify()
-	f.checkEverywhere(t, form, "bigint(20)"+rest)
-	f.checkEqualDumps(t, "shop")
-	f.runEverywhere(t, "SET GLOBAL wsrep_slave_threads="+appliers)
-	f.runSQL(t, "db1", "DROP DATABASE shop; DROP USER shop")
+func (s schemaLab) testRefusals(t *testing.T) {
+	holder, _ := s.fillShop(t, fewOrders)
+	s.checkExit(t, holder, 1, "holdfast-cluster alter shop 'ALTER TABLE orders ADD UNIQUE (created)'", "--accept-stall")
+	s.checkExit(t, holder, 1, "holdfast-cluster alter --accept-stall shop 'ALTER TABLE orders MODIFY price DECIMAL(8, 1)'", "price")
+	s.checkExit(t, holder, 1, "holdfast-cluster alter shop 'ALTER TABLE customers MODIFY rate INT'", "rate")
+	s.checkShop(t)
+	s.checkEverywhere(t, "SELECT DISTINCT rate FROM shop.customers", "1.25")
+}
+
+// testIndex runs the command of the guide, on a table that pt-online-schema-change would refuse for two reasons.
+func (s schemaLab) testIndex(t *testing.T) {
+	const statement = "ALTER TABLE orders ADD INDEX (created)"
+	const command = "holdfast-cluster alter shop '" + statement + "'"
+	findCommands(t, "schema-changes.md", command) // the block may also show output, so only this line runs
+	holder, others := s.fillShop(t, manyOrders)
+	s.runSQL(t, holder, `USE shop; CREATE TRIGGER stamp BEFORE INSERT ON orders FOR EACH ROW SET NEW.created = SHA2(NEW.id, 512);
+		CREATE TABLE items (id INT PRIMARY KEY, order_id INT, FOREIGN KEY (order_id) REFERENCES orders (id));
+		INSERT INTO items VALUES (1, 0)`)
+	checkJob := s.expectIndexByJob(t, holder, "created")
+	writer := s.changeOrders(t, lab.FloatingIP)
+	writer.measure(t, command, func() { s.checkExit(t, others[0], 0, command) })
+	s.alter(t, others[1], "nothing", statement)
+	writer.verify(t)
+	checkJob()
+	s.checkShop(t, statement)
+	s.checkEverywhere(t, "SELECT COUNT(*) FROM shop.orders WHERE created <> SHA2(id, 512)", "0") // no insert has missed the trigger
+	s.checkError(t, holder, "ERROR 1451", "mariadb", "-e", "DELETE FROM shop.orders WHERE id = 0")
+	s.measurePlain(t, "ALTER TABLE orders DROP INDEX created", statement)
+}
+
+// testForeignKeyIndex adds an index for which each server drops the one that it has made for the foreign key.
+func (s schemaLab) testForeignKeyIndex(t *testing.T) {
+	const statement = "ALTER TABLE orders ADD INDEX by_customer (customer, total)"
+	holder, _ := s.fillShop(t, fewOrders)
+	writer := s.changeOrders(t, lab.FloatingIP)
+	s.alter(t, holder, "node-by-node", statement)
+	writer.verify(t)
+	checkNoMatch(t, s.checkShop(t, statement), "KEY `orders_customer`")
+}
+
+func (s schemaLab) testOptimize(t *testing.T) {
+	holder, _ := s.fillShop(t, fewOrders)
+	checkRebuilt := s.expectRebuild(t)
+	writer := s.changeOrders(t, lab.FloatingIP)
+	s.alter(t, holder, "node-by-node", optimizeOrders)
+	writer.verify(t)
+	checkRebuilt()
+	s.checkShop(t)
+}
+
+func (s schemaLab) testInstant(t *testing.T) {
+	const statement = "ALTER TABLE orders ADD COLUMN note TEXT"
+	_, others := s.fillShop(t, fewOrders)
+	writer := s.changeOrders(t, lab.FloatingIP)
+	s.alter(t, others[0], "as-it-is", statement)
+	writer.verify(t)
+	s.checkShop(t, statement)
+}
+
+func (s schemaLab) testCopy(t *testing.T) {
+	_, others := s.fillShop(t, manyOrders/2)
+	writer := s.changeOrders(t, lab.FloatingIP)
+	writer.measure(t, "alter "+widenTotal, func() { s.alter(t, others[0], "copy", widenTotal) })
+	s.alter(t, others[1], "nothing", widenTotal)
+	writer.verify(t)
+	s.checkShop(t, widenTotal)
+	s.measurePlain(t, strings.Replace(widenTotal, "BIGINT", "INT", 1), widenTotal)
+}
+
+func (s schemaLab) testAbort(t *testing.T) {
+	holder, others := s.fillShop(t, fewOrders)
+	writer := s.changeOrders(t, lab.FloatingIP)
+	change := s.startAlter(t, holder, addCreatedIndex)
+	built := s.catch(t, change, workIndexQuery, others...)
+	s.checkExit(t, built, 0, "holdfast-cluster alter; holdfast-cluster alter --abort shop.orders", "orders: indexes, working")
+	s.checkEverywhere(t, workIndexQuery, "0")
+	if change.wait(t) {
+		t.Error("the command of the aborted job has succeeded")
+	}
+	writer.verify(t)
+	s.checkShop(t)
 }

@@ -22,17 +22,25 @@ func stuckCases() []routineCase {
 	}
 }
 
-// startDeadlocks runs statements on a node that deadlock several appliers on the other nodes within seconds. OPTIMIZE
+// deadlockTables creates the tables of deadlockLoads.
+const deadlockTables = `DROP TABLE IF EXISTS c, a, b; CREATE TABLE a (id INT PRIMARY KEY); CREATE TABLE b (id INT PRIMARY KEY);
+	CREATE TABLE c (id INT PRIMARY KEY, a INT, b INT, FOREIGN KEY (a) REFERENCES a (id), FOREIGN KEY (b) REFERENCES b (id))`
+
+// deadlockLoads returns the statements of some sessions, which deadlock several appliers on the other nodes within seconds. OPTIMIZE
 // locks the child table c, and so do the writes to b, which Galera takes for independent.
-func (f *fixture) startDeadlocks(t *testing.T, node string) (end func()) {
-	t.Helper()
-	f.runSQL(t, node, `USE app; DROP TABLE IF EXISTS c, a, b; CREATE TABLE a (id INT PRIMARY KEY); CREATE TABLE b (id INT PRIMARY KEY);
-		CREATE TABLE c (id INT PRIMARY KEY, a INT, b INT, FOREIGN KEY (a) REFERENCES a (id), FOREIGN KEY (b) REFERENCES b (id))`)
+func deadlockLoads() []string {
 	loads := []string{"OPTIMIZE TABLE a; DO SLEEP(0.5);"}
 	for id := range 4 {
 		loads = append(loads, fmt.Sprintf("INSERT IGNORE INTO b VALUES (%d); DELETE FROM b WHERE id = %[1]d; DO SLEEP(0.005);", id))
 	}
-	return f.repeatSQL(t, node, loads...)
+	return loads
+}
+
+// startDeadlocks repeats deadlockLoads on a node.
+func (f *fixture) startDeadlocks(t *testing.T, node string) (end func()) {
+	t.Helper()
+	f.runSQL(t, node, "USE app; "+deadlockTables)
+	return f.repeatSQL(t, node, deadlockLoads()...)
 }
 
 // repeatSQL repeats each of the statements in a session of its own, also after errors, until end.

@@ -16,7 +16,6 @@ func tableCases() []routineCase {
 		{name: "local-writes", expected: "the servers refuse writes that would stay on one node, and check reports what they cannot refuse", run: testLocalWrites},
 		{name: "applications", expected: "Django and MLflow install with an account that owns only its database, and work after a failover", run: testApplications},
 		{name: "differences", expected: "a cluster differs from a single server as applications.md describes", run: testDifferences},
-		{name: "schema-change", expected: "the recipe of schema-changes.md loses no write in a power cut and a move of the floating IP", run: testSchemaChange},
 		{name: "convert", expected: "convert gives the rows of each node to all nodes, refuses different copies, and survives a kill", run: testConvert},
 		{name: "time-zones", expected: "the command of the handbook loads time zones on all nodes, and they survive an SST and mariadb-upgrade", run: testTimeZones},
 		{name: "check-status", expected: "check exits with 0 on a healthy cluster, and not if it could not run a part", run: testCheckStatus},

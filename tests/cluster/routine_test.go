@@ -60,6 +60,7 @@ func routineCases() []routineCase {
 		settingCases(),
 		oneServerCases(),
 		tableCases(),
+		schemaCases(),
 		idCases(),
 		equalCases(),
 		fitnessCases(),

@@ -66,6 +66,7 @@ func table() []row {
 		alone("proxy-faults", long, testProxyFaults),
 		alone("bench-proxy", suite.ByName, testProxyBench),
 		alone("size", suite.ByName, testSize),
+		alone("schema-size", suite.ByName, testSchemaSize),
 		alone("clock", suite.ByName, goTest("-tags", "lab,clock", "-run", "^TestCrmbridgeClockSteps$", "./tests/cluster")),
 	)
 }
