@@ -136,7 +136,7 @@ func (s schemaLab) waitNothingLeft(t *testing.T) {
 	t.Helper()
 	s.waitEqual(t, `SELECT 'job', kind, state, progress FROM mysql.holdfast_jobs;
 		SELECT 'index', INDEX_NAME FROM information_schema.STATISTICS WHERE TABLE_SCHEMA = 'shop' AND INDEX_NAME LIKE '%holdfast%';
-		SHOW TABLES FROM shop LIKE '%holdfast%'; SHOW TABLES FROM shop LIKE '%old'; SHOW TABLES FROM mysql LIKE 'holdfast_trial';
+		SHOW TABLES FROM shop LIKE '%holdfast%'; SHOW TABLES FROM shop LIKE '%old'; SHOW TABLES FROM holdfast_proxy LIKE '%trial';
 		SELECT 'trigger', TRIGGER_NAME FROM information_schema.TRIGGERS WHERE TRIGGER_SCHEMA = 'shop' AND TRIGGER_NAME <> 'stamp';
 		`+jobSettings, s.settings)
 }
