@@ -85,8 +85,13 @@ func (f *fixture) run(ctx context.Context, options ...string) int {
 // start starts the proxy, which runs until the end of the test.
 func (f *fixture) start(options ...string) *fixture {
 	f.t.Helper()
+	return f.startWith(func(ctx context.Context) int { return f.run(ctx, options...) })
+}
+
+func (f *fixture) startWith(run func(context.Context) int) *fixture {
+	f.t.Helper()
 	ended := make(chan int, 1)
-	go func() { ended <- f.run(f.t.Context(), options...) }()
+	go func() { ended <- run(f.t.Context()) }()
 	f.t.Cleanup(func() {
 		if status := <-ended; status != 0 || f.t.Failed() || strings.Contains(f.log.String(), "level=ERROR") {
 			f.t.Errorf("the proxy has ended with status %d:\n%s", status, f.log.String())

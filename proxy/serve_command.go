@@ -22,10 +22,11 @@ type serveOptions struct {
 	accounts                                    []string
 	giveUpAfter                                 time.Duration
 	memory                                      int64 // MiB
+	schema                                      session.SchemaOptions
 }
 
 func serveCommand() *cobra.Command {
-	o := serveOptions{output: "text"}
+	o := serveOptions{output: "text", schema: session.SchemaOptions{AdmissionTime: 15 * time.Second}}
 	c := &cobra.Command{
 		Use:   "serve --cluster HOST[:PORT] --ca FILE --account FILE... [OPTION...]",
 		Short: "accept clients, and keep their sessions through failovers",
@@ -37,6 +38,9 @@ If a replay gives another answer, the client gets error 1213, as for a deadlock.
 So does a transaction of more than 16 MiB of statements. A session that cannot
 be restored, for example with a temporary table, is closed, and the log names
 the reason. So is a session that the server ends by a timeout or a KILL.
+
+On a large table, a new index that is not unique and OPTIMIZE TABLE run on one
+node after another, so that the writes go on. The client waits for that.
 
 Changed files are read again within a second. No session ends for that.`,
 		Example: "  holdfast-proxy serve --cluster 192.0.2.10 --ca ca.pem --account app.cnf",
@@ -58,6 +62,8 @@ Changed files are read again within a second. No session ends for that.`,
 	flags.DurationVar(&o.giveUpAfter, "give-up-after", time.Minute, "Clients get an error if no node answers for this `DURATION`.")
 	flags.Int64Var(&o.memory, "max-memory", 1024,
 		"The `MIB` of memory to stay within. Statements that run get half, and replays a quarter.")
+	flags.BoolVar(&o.schema.RefusesStalls, "refuse-stalls", false,
+		"Refuse a change of a large table that would stop all writes. holdfast-cluster alter can then make it.")
 	cli.AddOutput(flags, &o.output, "The format of the log.")
 	return c
 }
@@ -102,7 +108,7 @@ func (o serveOptions) serve(ctx context.Context, log *slog.Logger) error {
 	}
 	defer nodes.Close()
 	debug.SetMemoryLimit(min(debug.SetMemoryLimit(-1), o.memory<<20)) // otherwise garbage could double it
-	proxy, err := session.NewProxy(nodes, o.memory<<20)
+	proxy, err := session.NewProxy(nodes, o.memory<<20, o.schema)
 	if err != nil {
 		return err
 	}

@@ -24,6 +24,7 @@ import (
 	_ "github.com/go-sql-driver/mysql"
 
 	"holdfast/internal/commitmark"
+	"holdfast/internal/schemachange"
 )
 
 const provider = "/usr/lib/galera/libgalera_smm.so"
@@ -122,7 +123,7 @@ func (s *testServer) start() error {
 	if err := s.run(); err != nil {
 		return err
 	}
-	for _, statement := range commitmark.Statements() {
+	for _, statement := range append(commitmark.Statements(), schemachange.Statements()...) {
 		if _, err := s.root.Exec(statement); err != nil {
 			return fmt.Errorf("%s: %w", statement, err)
 		}

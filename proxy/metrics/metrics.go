@@ -27,6 +27,7 @@ type Metrics struct {
 	ReconnectTime    atomic.Int64 // in nanoseconds
 	Commits          Counters     // by outcome
 	Replays          Counters     // by outcome
+	SchemaChanges    Counters     // by outcome
 	Ended            Counters     // by reason
 }
 
@@ -73,6 +74,8 @@ func (m *Metrics) ServeHTTP(w http.ResponseWriter, _ *http.Request) {
 	m.Commits.print(w, "commits_in_doubt_total", "outcome", "Commits that lost their answer, and were resolved.")
 	m.Replays.print(w, "replays_total", "outcome",
 		"Open transactions that lost their node, or that DDL aborted. Each outcome but same gives the client error 1213.")
+	m.SchemaChanges.print(w, "schema_changes_total", "outcome",
+		"Schema changes that ran as a job, that stopped the writes for a second or more, or that --refuse-stalls refused.")
 	m.Ended.print(w, "sessions_ended_total", "reason", "Sessions that the proxy ended, because it could not restore them.")
 }
 

@@ -37,6 +37,10 @@ func (s *Session) attempt(r *request) error {
 	}
 	r.wasSent, r.isRunning, r.membership = true, true, s.proxy.Membership()
 	r.isCommitting = s.transaction.mark != 0 && mayCommit(&r.Statement)
+	var sentAt time.Time
+	if r.change != nil {
+		sentAt = time.Now()
+	}
 	if err := s.send(r); err != nil {
 		return err
 	}
@@ -59,6 +63,9 @@ func (s *Session) attempt(r *request) error {
 	}
 	if err := s.conclude(r, &a); err != nil {
 		return err
+	}
+	if r.change != nil {
+		s.noteChange(r.change, &a, time.Since(sentAt))
 	}
 	return s.sendAnswer(&a)
 }
@@ -91,7 +98,7 @@ func (s *Session) getReady(r *request) error {
 			return err
 		}
 	}
-	if err := s.guardDDL(r); err != nil {
+	if err := s.prepareDDL(r); err != nil {
 		return err
 	}
 	if err := s.protect(r); err != nil {

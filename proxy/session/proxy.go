@@ -1,8 +1,8 @@
 // Package session serves the clients of the proxy. ../DESIGN.md has the rules, and the argument for exactly once.
 //
 // A command goes through session.go (dispatch), attempt.go (one run on one connection) and answer.go (its packets).
-// protect.go protects commits. After a loss, recover.go connects and fences, and replay.go replays. decide.go, state.go and
-// holdings.go do no I/O.
+// protect.go protects commits. After a loss, recover.go connects and fences, and replay.go replays. change.go runs DDL as jobs.
+// decide.go, state.go, holdings.go and change_plan.go do no I/O.
 package session
 
 import (
@@ -30,9 +30,16 @@ import (
 // shutdownTime is how long running commands may take after the proxy is told to stop.
 const shutdownTime = 5 * time.Second
 
+// SchemaOptions say how the proxy treats DDL.
+type SchemaOptions struct {
+	RefusesStalls bool
+	AdmissionTime time.Duration // after which a job that no service has admitted is given up
+}
+
 // Proxy has all sessions.
 type Proxy struct {
 	*cluster.Cluster
+	SchemaOptions
 	tls          *tls.Config
 	marks        markPool
 	kept         *wire.Budget  // for replays
@@ -42,6 +49,7 @@ type Proxy struct {
 	loggedPins   sync.Map // of kinds; see logPin
 	pinKinds     atomic.Int32
 	unmarkedNote atomic.Int64 // when noteUnmarked has last logged
+	noServiceAt  atomic.Pointer[time.Time]
 
 	mu       sync.Mutex
 	sessions map[uint32]*Session
@@ -50,7 +58,7 @@ type Proxy struct {
 }
 
 // NewProxy returns a proxy without sessions. Their statements get three quarters of memory bytes, since each session needs some too.
-func NewProxy(nodes *cluster.Cluster, memory int64) (*Proxy, error) {
+func NewProxy(nodes *cluster.Cluster, memory int64, schema SchemaOptions) (*Proxy, error) {
 	certificate, err := newCertificate()
 	if err != nil {
 		return nil, fmt.Errorf("create the certificate for clients: %w", err)
@@ -61,13 +69,17 @@ func NewProxy(nodes *cluster.Cluster, memory int64) (*Proxy, error) {
 	for _, o := range []outcome{same, differs, oversized, notReplayable} {
 		nodes.Metrics.Replays.Add(string(o), 0)
 	}
+	for _, label := range []string{changeByJob, changeStalled, changeRefused} {
+		nodes.Metrics.SchemaChanges.Add(label, 0)
+	}
 	nodes.Metrics.Commits.Add("committed", 0)
 	nodes.Metrics.Commits.Add("repeated", 0)
 	p := &Proxy{
-		kept:        wire.NewBudget(memory / 4),
-		packets:     wire.NewBudget(memory / 2),
-		largeLogins: make(chan struct{}, maxLargeLogins),
-		Cluster:     nodes,
+		kept:          wire.NewBudget(memory / 4),
+		packets:       wire.NewBudget(memory / 2),
+		largeLogins:   make(chan struct{}, maxLargeLogins),
+		Cluster:       nodes,
+		SchemaOptions: schema,
 		tls: &tls.Config{
 			Certificates: []tls.Certificate{certificate}, SessionTicketsDisabled: true, DynamicRecordSizingDisabled: true,
 		},

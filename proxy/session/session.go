@@ -47,6 +47,7 @@ type Session struct {
 	transaction transaction
 	statements  statements
 	mark        mark
+	lastPrepare *jobWait // the last job of that kind, which may have expired
 
 	idle        idleWait
 	pins        atomic.Pointer[pins]
@@ -65,6 +66,7 @@ type request struct {
 	asSent      []byte         // an execution before the types were added
 	mode        statement.Mode // before it
 	instead     []byte         // the query that is sent instead of DDL, on this connection
+	change      *schemaChange  // for DDL on tables
 	isStatement bool
 	isAlone     bool      // for the client, it is a transaction of its own
 	prepared    *prepared // that it uses
@@ -122,6 +124,7 @@ func (s *Session) serve() error {
 		} else {
 			err = s.dispatch(&r)
 		}
+		s.endChange(&r)
 		s.statements.budget.Release(r.reserved)
 		s.publishPins(&r)
 		s.isSpoiled = s.isSpoiled || spoils(&s.state, &r, time.Now())
