@@ -30,7 +30,7 @@ type jobService struct {
 	*fixture
 	local      *sql.DB
 	isHeld     atomic.Bool  // jobs stay in the state Working
-	isOff      atomic.Bool  // new jobs stay in the state Requested
+	isOff      atomic.Bool  // no job changes
 	failure    atomic.Int32 // of the next jobs
 	builtIndex atomic.Pointer[string]
 	mu         sync.Mutex
@@ -78,13 +78,15 @@ func (s *jobService) jobs() []schemachange.Job {
 func (s *jobService) advance(j schemachange.Job) {
 	from := j.State
 	switch {
+	case s.isOff.Load():
+		return
 	case j.IsExpired:
 		if j.Kind == schemachange.AddIndexes {
 			must(s.local.Exec(j.DropStatement(j.Table)))
 		}
 		must(s.root.Exec(j.DeleteStatement()))
 		return
-	case from == schemachange.Requested && !s.isOff.Load():
+	case from == schemachange.Requested:
 		j.State, j.Progress = schemachange.Working, "waiting for the test"
 		s.mu.Lock()
 		s.kinds = append(s.kinds, string(j.Kind))
@@ -230,6 +232,13 @@ func endWaits(s *jobService) {
 	s.expect("KILL QUERY on the server", c.readAnswer(mysql.COM_QUERY)+s.finish()+s.serverID(c), "1317indexes"+id)
 
 	s.begin(c, create)
+	s.isOff.Store(true)
+	s.runAsRoot(s.jobs()[0].ExpireStatement(0))
+	answer := c.readAnswer(mysql.COM_QUERY)
+	s.isOff.Store(false)
+	s.expect("an abort by root", answer+s.finish(), "1317indexes")
+
+	s.begin(c, create)
 	s.runAsRoot("DELETE FROM " + schemachange.JobsTable)
 	await(s.t, "the job is requested again", func() bool { return s.read(schemachange.CountCall) == "1" })
 	s.runAsRoot("KILL " + id)
@@ -312,7 +321,8 @@ func runWithoutService(s *jobService) {
 	s.isOff.Store(true)
 	c := s.connect(classic)
 	s.doAll(c, "CREATE INDEX j ON big (b)")
-	s.expect("jobs and indexes", s.finish()+s.indexes(), "fk,j,PRIMARY")
+	s.expect("indexes", s.indexes(), "fk,j,PRIMARY")
+	s.expect("released jobs", s.read("SELECT COUNT(*) FROM "+schemachange.JobsTable+" WHERE expires = 0 AND kind = 'indexes'"), "1")
 	s.doAll(c, "DROP INDEX j ON big")
 	s.expect("lines about the service", fmt.Sprint(strings.Count(s.log.String(), "no node has begun the job")), "1")
 }

@@ -52,10 +52,13 @@ const (
     job_indexes);
 ` + commit + "END"
 
+	// An owner does not read a job that it has released, so root has aborted it. The owner would request a missing job again.
 	readBody = `(job_id BINARY(8), lease INT, pause DOUBLE) MODIFIES SQL DATA` + begin + "  DO SLEEP(pause);\n" + start +
 		`  UPDATE ` + JobsTable + ` SET expires = ` + now + ` + LEAST(lease, 600)
     WHERE ` + isOwn + ` AND expires BETWEEN ` + now + ` AND ` + now + ` + lease * 3 / 4;
-  SELECT state, progress, error_number, error_text FROM ` + JobsTable + ` WHERE ` + isOwn + ` AND expires >= ` + now + ` LIMIT 1;
+  SELECT IF(expires = 0, '` + string(Ended) + `', state), progress, IF(expires = 0, 1317, error_number),
+    IF(expires = 0, 'the change was aborted', error_text)
+    FROM ` + JobsTable + ` WHERE ` + isOwn + ` AND (expires = 0 OR expires >= ` + now + `) LIMIT 1;
 ` + commit + "END"
 
 	releaseBody = `(job_id BINARY(8)) MODIFIES SQL DATA` + begin + start +
