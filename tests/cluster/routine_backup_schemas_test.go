@@ -80,7 +80,7 @@ func (b backupNode) findReleased(t *testing.T, program, text string) string {
 
 // testRestoredDatabase drops a database with all kinds of objects, and restores it as in the guide.
 func (b backupNode) testRestoredDatabase(t *testing.T) {
-	b.write(t, b.node, `CREATE OR REPLACE DATABASE shop; USE shop;
+	b.write(t, b.node, `DROP DATABASE IF EXISTS shop; CREATE DATABASE shop; USE shop;
 		CREATE TABLE customers (id INT PRIMARY KEY);
 		CREATE TABLE orders (id INT PRIMARY KEY, customer INT, price INT, FOREIGN KEY (customer) REFERENCES customers (id));
 		CREATE TRIGGER doubled BEFORE INSERT ON orders FOR EACH ROW SET NEW.price = 2 * NEW.price;

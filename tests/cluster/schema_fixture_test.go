@@ -86,8 +86,8 @@ func (s schemaLab) createShop(t *testing.T) (holder string, others []string) {
 	t.Helper()
 	s.waitCalm(t, vip)
 	holder, others = s.holder(t)
-	s.runSQL(t, holder, "CREATE OR REPLACE DATABASE model; USE model; "+shopTables+
-		"CREATE OR REPLACE DATABASE shop; USE shop; "+shopTables+"INSERT INTO customers (id, visits) SELECT seq, 0 FROM seq_1_to_100")
+	s.runSQL(t, holder, "DROP DATABASE IF EXISTS model; CREATE DATABASE model; USE model; "+shopTables+
+		"DROP DATABASE IF EXISTS shop; CREATE DATABASE shop; USE shop; "+shopTables+"INSERT INTO customers (id, visits) SELECT seq, 0 FROM seq_1_to_100")
 	s.runEverywhere(t, "SELECT 1")
 	return holder, others
 }
