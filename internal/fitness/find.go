@@ -185,8 +185,9 @@ func (m *Memory) findWait(o Observation) finding {
 		return finding{}
 	}
 	isSameWait := !m.still.After(m.observed)
-	// A stalled disk shows only after it was watched for a while, so only a commit refutes it.
-	o.IsDiskStalled = o.IsDiskStalled || isSameWait && m.last.Cause == DiskStalled
+	// A stalled disk shows only after it was watched for a while, so only a commit refutes it. A desynced server can go
+	// without one for hours, while it builds an index.
+	o.IsDiskStalled = o.IsDiskStalled || isSameWait && m.last.Cause == DiskStalled && !o.IsDesynced
 	f := explainWait(o, o.At.Sub(m.still)).from(m.still)
 	// The process list does not show a long statement in its last moments, and cannot always be read.
 	wasWorking := m.last.Cause == SchemaChange || m.last.Cause == LongWriteSet

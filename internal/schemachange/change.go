@@ -237,14 +237,22 @@ func (c Change) Clauses() string { return joinClauses(c.clauses) }
 func joinClauses(clauses []sqltext.Tokens) string {
 	var texts []string
 	for _, clause := range clauses {
-		texts = append(texts, strings.TrimSpace(clause.String()))
+		var text string
+		for _, t := range clause {
+			if t.Before != "" && text != "" { // pt-online-schema-change would read a comment as a clause
+				text += " "
+			}
+			text += t.Text
+		}
+		texts = append(texts, text)
 	}
 	return strings.Join(texts, ", ")
 }
 
 // isLight reports whether a clause reads no row in any table. The server does not count all of these as instant.
 func isLight(s sqltext.Tokens) bool {
-	return s.StartsWith("DROP INDEX", "DROP KEY", "DROP FOREIGN KEY", "DROP CONSTRAINT") ||
+	isPrimary := strings.EqualFold(s.At(len(s)-1).Value(), "PRIMARY")
+	return s.StartsWith("DROP INDEX", "DROP KEY", "DROP FOREIGN KEY", "DROP CONSTRAINT") && !isPrimary ||
 		s.StartsWith("RENAME") && !s.At(1).Is("COLUMN", "INDEX", "KEY")
 }
 

@@ -5,6 +5,7 @@ import (
 	"encoding/hex"
 	"encoding/json"
 	"fmt"
+	"regexp"
 	"strings"
 
 	"holdfast/internal/sqltext"
@@ -61,8 +62,12 @@ type Details struct {
 	Cluster      string `json:"cluster,omitempty"` // Galera's UUID, which a restore changes
 	Room         Room   `json:"room,omitzero"`
 	HasRelations bool   `json:"relations,omitempty"`
-	Clauses      string `json:"clauses,omitempty"`    // of a copy
-	Definition   string `json:"definition,omitempty"` // of the table before a copy
+	// MayReplaceKey: a new index begins like a foreign key, and the job has not looked for an implicit index of this key yet.
+	MayReplaceKey bool `json:"may_replace,omitempty"`
+	// Replaced are the implicit indexes that the plain statement would drop. They stay until the job has succeeded.
+	Replaced   []string `json:"replaced,omitempty"`
+	Clauses    string   `json:"clauses,omitempty"`    // of a job of root
+	Definition string   `json:"definition,omitempty"` // of the table before a copy
 }
 
 const idLength = 8
@@ -95,6 +100,13 @@ func (j Job) WorkIndexes() (names []string) {
 		names = append(names, j.WorkName(i+1))
 	}
 	return names
+}
+
+var workIndexLine = regexp.MustCompile(",\n  KEY `holdfast_[0-9a-f]{16}_\\d+` .*[^,\n]")
+
+// WithoutWorkIndexes returns the definition of a table without the indexes that a job is building. No binary log has them.
+func WithoutWorkIndexes(definition string) string {
+	return workIndexLine.ReplaceAllString(definition, "")
 }
 
 // BuildStatement returns what each node runs by itself.

@@ -26,12 +26,15 @@ const (
 func Choose(c Change, t Table, trial *Trial) (Method, string) {
 	isAllLight := !slices.ContainsFunc(c.clauses, func(s sqltext.Tokens) bool { return !isLight(s) })
 	switch {
-	case !t.IsLarge, c.Algorithm == "INSTANT", isAllLight && (trial == nil || !trial.IsRefused):
+	case !t.IsLarge, c.Algorithm == "INSTANT":
+		return AsItIs, ""
+	case c.Algorithm == "COPY":
+		return Stall, "the statement has ALGORITHM=COPY"
+	case isAllLight && (trial == nil || !trial.IsRefused):
 		return AsItIs, ""
 	case !t.isInnoDB():
 		return Stall, "the engine of the table is not InnoDB"
-	case c.Algorithm == "COPY":
-		return Stall, "the statement has ALGORITHM=COPY"
+	case trial != nil && trial.NeedsLock:
 	case len(c.Indexes) > 0 && areNamesFree(c.Indexes, t):
 		return NodeByNode, ""
 	case c.isRebuild() && len(t.lines("FULLTEXT", "SPATIAL", "VECTOR")) == 0 && c.Algorithm != "NOCOPY":

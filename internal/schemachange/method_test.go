@@ -32,6 +32,8 @@ func TestChooseWithoutTrial(t *testing.T) {
 		"ALTER TABLE orders ADD KEY (id) PARTITION BY KEY (id)":    Stall,
 		"ALTER TABLE orders ENGINE=Aria":                           Stall,
 		"ALTER TABLE orders ADD KEY (id), ALGORITHM=INSTANT":       AsItIs,
+		"ALTER TABLE orders DROP INDEX customer, ALGORITHM=COPY":   Stall,
+		"DROP INDEX `PRIMARY` ON orders":                           Stall,
 		"DROP INDEX customer ON orders":                            AsItIs,
 		"ALTER TABLE orders DROP FOREIGN KEY buyer, RENAME TO old": AsItIs,
 		"ALTER TABLE orders ADD KEY (id); DROP TABLE customers":    "",
@@ -74,15 +76,20 @@ func TestParseAnything(t *testing.T) {
 	}
 }
 
-func TestNeedsOneOf(t *testing.T) {
-	const work = "  KEY `work` (`customer`,`id`),\n"
-	for definition, want := range map[string]bool{
-		orders: false,
-		strings.Replace(orders, "  CONSTRAINT", work+"  CONSTRAINT", 1):      false,
-		strings.Replace(orders, "  KEY `customer` (`customer`),\n", work, 1): true,
+func TestWithoutWorkIndexes(t *testing.T) {
+	const work = "  KEY `holdfast_0123456789abcdef_1` (`customer`,`id`) COMMENT 'a,'"
+	for _, definition := range []string{
+		strings.Replace(orders, "  CONSTRAINT", work+",\n"+work+",\n  CONSTRAINT", 1), strings.Replace(orders, "\n) ", ",\n"+work+"\n) ", 1),
 	} {
-		if got := (Table{Definition: definition}).NeedsOneOf([]string{"work"}); got != want {
-			t.Errorf("got %t for %s", got, definition)
+		if got := WithoutWorkIndexes(definition); got != orders {
+			t.Errorf("got %s", got)
 		}
+	}
+}
+
+func TestClausesHaveNoComment(t *testing.T) {
+	c := Parse("ALTER TABLE orders /* change total to bigint */ MODIFY total -- a note\n DECIMAL(9,2) DEFAULT -1.5e0", "", "shop")[0]
+	if want := "MODIFY total DECIMAL(9,2) DEFAULT -1.5e0"; c.Clauses() != want {
+		t.Errorf("got %q, want %q", c.Clauses(), want)
 	}
 }

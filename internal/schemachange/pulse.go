@@ -24,12 +24,10 @@ type Part struct {
 	Job   string `json:"job,omitempty"`
 	State State  `json:"state,omitempty"`
 
-	IsBuilt bool `json:"built,omitempty"`
-	// IsIrreversible: the server has replaced the index of a foreign key by one of the job, which it cannot drop any more.
-	IsIrreversible bool                `json:"irreversible,omitempty"`
-	Activity       string              `json:"activity,omitempty"` // completes a sentence about a node that builds, or catches up after it
-	IsCopying      bool                `json:"copying,omitempty"`  // the tool has created its triggers
-	Obstacle       string              `json:"obstacle,omitempty"` // why no build should begin now
-	Failure        Failure             `json:"failure,omitzero"`
-	Leftovers      []sqltext.TableName `json:"leftovers,omitempty"` // the tables with its indexes, while it is cleaned
+	IsBuilt   bool                `json:"built,omitempty"`
+	Activity  string              `json:"activity,omitempty"` // completes a sentence about a node that builds, or catches up after it
+	IsCopying bool                `json:"copying,omitempty"`  // the tool has created its triggers
+	Obstacle  string              `json:"obstacle,omitempty"` // why no build should begin now
+	Failure   Failure             `json:"failure,omitzero"`
+	Leftovers []sqltext.TableName `json:"leftovers,omitempty"` // the tables with its indexes, while it is cleaned
 }

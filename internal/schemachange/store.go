@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"strings"
-	"time"
 
 	"holdfast/internal/commitmark"
 	"holdfast/internal/sqltext"
@@ -53,7 +52,7 @@ const (
 ` + commit + "END"
 
 	// An owner does not read a job that it has released, so root has aborted it. The owner would request a missing job again.
-	readBody = `(job_id BINARY(8), lease INT, pause DOUBLE) MODIFIES SQL DATA` + begin + "  DO SLEEP(pause);\n" + start +
+	readBody = `(job_id BINARY(8), lease INT) MODIFIES SQL DATA` + begin + start +
 		`  UPDATE ` + JobsTable + ` SET expires = ` + now + ` + LEAST(lease, 600)
     WHERE ` + isOwn + ` AND expires BETWEEN ` + now + ` AND ` + now + ` + lease * 3 / 4;
   SELECT IF(expires = 0, '` + string(Ended) + `', state), progress, IF(expires = 0, 1317, error_number),
@@ -93,9 +92,9 @@ func (j Job) RequestCall() string {
 		hexText(j.Table.Database), hexText(j.Table.Table), hexJSON(j.Indexes), j.Lease())
 }
 
-// ReadCall returns the statement that waits for a moment, renews the lease of a job, and returns the rows for [Job.Update].
-func (j Job) ReadCall(pause time.Duration) string {
-	return fmt.Sprintf("CALL %s.read_job(X'%s', %d, %.3f)", commitmark.Database, j.ID, j.Lease(), pause.Seconds())
+// ReadCall returns the statement that renews the lease of a job, and returns the rows for [Job.Update].
+func (j Job) ReadCall() string {
+	return fmt.Sprintf("CALL %s.read_job(X'%s', %d)", commitmark.Database, j.ID, j.Lease())
 }
 
 // Update reads the result of [Job.ReadCall].
@@ -140,21 +139,22 @@ func (j Job) InsertStatement(seconds int) string {
 		hexText(j.Table.Database), hexText(j.Table.Table), hexJSON(j.Indexes), hexJSON(j.Details))
 }
 
-// UpdateStatement stores what the service has changed in a job, unless the row has left a state.
-func (j Job) UpdateStatement(from State) string {
+// UpdateStatement stores what the service has changed in a job, unless another node has done so since it was read.
+func (j Job) UpdateStatement(read Job) string {
 	assignments := []string{
 		"state = " + hexText(string(j.State)), "progress = " + hexText(j.Progress), "indexes = " + hexJSON(j.Indexes),
 		fmt.Sprint("error_number = ", j.Failure.Number), "error_text = " + hexText(j.Failure.Text), "details = " + hexJSON(j.Details),
 	}
-	return j.update(strings.Join(assignments, ", ")) + " AND state = " + hexText(string(from))
+	return j.update(strings.Join(assignments, ", ")) + " AND state = " + hexText(string(read.State)) +
+		" AND progress = " + hexText(read.Progress)
 }
 
-// ExpireStatement lets a job last for some more seconds, and takes it from its owner. With 0 seconds, it releases the job.
+// ExpireStatement lets a job last for some more seconds; with 0 seconds, it releases the job.
 func (j Job) ExpireStatement(seconds int) string {
 	if seconds == 0 {
 		return j.update("expires = 0")
 	}
-	return j.update(fmt.Sprint("owner = NULL, expires = ", now, " + ", seconds))
+	return j.update(fmt.Sprint("expires = ", now, " + ", seconds))
 }
 
 // BeatStatement makes one write-set.

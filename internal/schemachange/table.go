@@ -109,6 +109,7 @@ func (t Table) lines(sequences ...string) (lines []sqltext.Tokens) {
 type key struct {
 	name     string
 	isUnique bool
+	isUsable bool // a B-tree that the optimizer does not ignore
 	parts    []KeyPart
 }
 
@@ -126,6 +127,7 @@ func readParts(s sqltext.Tokens) (parts []KeyPart) {
 func (t Table) keys() (keys []key) {
 	for _, s := range t.lines("KEY", "PRIMARY", "UNIQUE", "FULLTEXT", "SPATIAL", "VECTOR") {
 		k := key{name: s.At(s.Index("KEY") + 1).Name(), isUnique: s.StartsWith("PRIMARY", "UNIQUE"), parts: readParts(s)}
+		k.isUsable = !s.StartsWith("FULLTEXT", "SPATIAL", "VECTOR") && s.Index("USING HASH") < 0 && s.Index("IGNORED") < 0
 		if s.StartsWith("PRIMARY") {
 			k.name = "PRIMARY"
 		}
@@ -149,7 +151,8 @@ func (t Table) HasIndex(name string) bool {
 // HasIndexLike reports whether the table has an index with these columns, and with this name if there is one.
 func (t Table) HasIndexLike(index Index) bool {
 	return slices.ContainsFunc(t.keys(), func(k key) bool {
-		return (index.Name == "" || strings.EqualFold(k.name, index.Name)) && slices.EqualFunc(k.parts, index.Parts, func(a, b KeyPart) bool {
+		isNamed := index.Name == "" || strings.EqualFold(k.name, index.Name)
+		return isNamed && k.isUsable != index.IsIgnored && slices.EqualFunc(k.parts, index.Parts, func(a, b KeyPart) bool {
 			return strings.EqualFold(a.Column, b.Column) && a.Length == b.Length && a.IsDescending == b.IsDescending
 		})
 	})
@@ -166,17 +169,28 @@ func (t Table) ForeignKeys() map[string]string {
 	return keys
 }
 
-// NeedsOneOf reports whether a foreign key has no other index than these. The server drops the index that it has made for a
-// foreign key as soon as another one can serve.
-func (t Table) NeedsOneOf(indexes []string) bool {
+// NeedsIndex reports whether a foreign key has no other index than this one.
+func (t Table) NeedsIndex(name string) bool {
 	for _, text := range t.ForeignKeys() {
 		columns := readParts(words(text))
 		serves := func(k key) bool {
-			return !slices.Contains(indexes, k.name) && slices.EqualFunc(k.parts[:min(len(columns), len(k.parts))], columns,
+			return k.name != name && slices.EqualFunc(k.parts[:min(len(columns), len(k.parts))], columns,
 				func(a, b KeyPart) bool { return a.Column == b.Column && a.Length == 0 })
 		}
 		if !slices.ContainsFunc(t.keys(), serves) {
-			return slices.ContainsFunc(indexes, t.HasIndex)
+			return true
+		}
+	}
+	return false
+}
+
+// MayServeForeignKey reports whether one of some new indexes begins like a foreign key. The server drops the index that it has made
+// for such a key, the implicit one, as soon as another index can serve.
+func (t Table) MayServeForeignKey(indexes []Index) bool {
+	for _, text := range t.ForeignKeys() {
+		first := readParts(words(text))[0].Column
+		if slices.ContainsFunc(indexes, func(index Index) bool { return strings.EqualFold(index.Parts[0].Column, first) }) {
+			return true
 		}
 	}
 	return false

@@ -14,6 +14,7 @@ import (
 type Trial struct {
 	IsInstant     bool
 	IsRefused     bool // the server has refused to change the table itself instantly
+	NeedsLock     bool // the server would not build these indexes, or rebuild this table, while clients write
 	IsWhole       bool // no clause was left out
 	HasTriggers   bool // of the table itself
 	Before, After Shape
@@ -56,7 +57,9 @@ func Try(session ddl.Session, exec func(statement string) error, c Change, t Tab
 	}
 	heavy := slices.DeleteFunc(slices.Clone(tried), isLight)
 	isRestLight := len(heavy) == len(slices.DeleteFunc(slices.Clone(c.clauses), isLight)) && !c.AddsForeignKey()
-	if isRestLight && len(heavy) > 0 {
+	if len(c.Indexes) > 0 || c.isRebuild() {
+		trial.NeedsLock = exec(alter+"ALGORITHM=INPLACE, LOCK=NONE, "+c.Clauses()) != nil
+	} else if isRestLight && len(heavy) > 0 {
 		trial.IsInstant = exec(alter+"ALGORITHM=INSTANT, "+joinClauses(heavy)) == nil
 	}
 	err := exec(create)
@@ -74,6 +77,27 @@ func Try(session ddl.Session, exec func(statement string) error, c Change, t Tab
 	}
 	trial.HasTriggers, err = HasTriggers(session, t.Name, "")
 	return trial, err
+}
+
+// FindReplaced returns the indexes of a table that the server would drop by itself for new ones. See [Try].
+func FindReplaced(session ddl.Session, exec func(statement string) error, j Job) (names []string, err error) {
+	if err := exec("CREATE OR REPLACE TABLE " + TrialTable.Quoted() + " LIKE " + j.Table.Quoted()); err != nil {
+		return nil, err
+	}
+	before, err := ReadDefinition(session, TrialTable)
+	if j.Table = TrialTable; err == nil {
+		err = exec(j.BuildStatement())
+	}
+	if err != nil {
+		return nil, err
+	}
+	after, err := ReadDefinition(session, TrialTable)
+	for _, k := range before.keys() {
+		if !after.HasIndex(k.name) {
+			names = append(names, k.name)
+		}
+	}
+	return names, err
 }
 
 // HasTriggers reports whether a table has triggers whose text does not contain a name.
@@ -150,6 +174,8 @@ func whyNoCopy(c Change, t Table, trial *Trial) string {
 		return "a copy would lose the history of the table"
 	case partitions != newPartitions || slices.ContainsFunc(c.clauses, func(s sqltext.Tokens) bool { return s.Index("PARTITION") >= 0 }):
 		return "the statement concerns partitions"
+	case len(before.lines("CONSTRAINT")) > 0: // the trial has no foreign keys
+		return "the table has a CHECK with a name, which a copy would change"
 	case len(c.newNames()) > 0:
 		return "the statement also renames a column; do that with a statement of its own, which is instant"
 	case strings.ContainsAny(t.Name.Database+t.Name.Table, ",=\\`.\n"):

@@ -135,7 +135,7 @@ func (s *Session) readJob(w *jobWait, pause time.Duration) error {
 	// The server waits, so that a KILL finds a statement. Within a procedure, the session would belong to its definer, and the
 	// client's account could neither see nor kill it.
 	result, err := s.server.Run(wire.Query(fmt.Sprintf("%sSELECT SLEEP(%.3f) LIMIT 1", unlimited, pause.Seconds())),
-		wire.Query(unlimited+w.job.ReadCall(0)))
+		wire.Query(unlimited+w.job.ReadCall()))
 	switch {
 	case err != nil:
 		return err

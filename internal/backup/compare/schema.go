@@ -9,6 +9,7 @@ import (
 	"holdfast/internal/backup/server"
 	"holdfast/internal/definition"
 	"holdfast/internal/mariadb"
+	"holdfast/internal/schemachange"
 	"holdfast/internal/sqltext"
 )
 
@@ -50,7 +51,7 @@ func readDefinitions(ctx context.Context, c server.Client) (Summary, []table, er
 		if err != nil {
 			return reading{}, err
 		}
-		return reading{digest: digest(definition.WithoutLocalOptions(rows[0][1]))}, nil
+		return reading{digest: digest(schemachange.WithoutWorkIndexes(definition.WithoutLocalOptions(rows[0][1])))}, nil
 	})
 	if err != nil {
 		return Summary{}, nil, fmt.Errorf("read the definitions of the tables: %w", err)

@@ -44,6 +44,7 @@ func admitJob(session ddl.Session, j schemachange.Job, cluster string) (schemach
 		method = schemachange.Copy
 	}
 	j.Indexes, j.Details.HasRelations = t.WithNames(j.Indexes), t.HasRelations() && j.Kind != schemachange.Rebuild
+	j.Details.MayReplaceKey = t.MayServeForeignKey(j.Indexes)
 	j.Details.Room, err = schemachange.EstimateRoom(session, t, method, j.Indexes)
 	return j, err
 }

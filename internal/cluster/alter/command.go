@@ -121,12 +121,13 @@ func (c Command) examine(ctx context.Context, database string, change schemachan
 		} else if t.Definition == "" {
 			return fmt.Errorf("there is no table %s; correct the name", t.Name)
 		}
-		err := conn.Exec(ctx, "SET wsrep_on = OFF, sql_log_bin = 0", "DO GET_LOCK('holdfast trial', 600)")
-		if err = errors.Join(err, t.ReadIsParent(session, true)); err != nil {
+		if err := t.ReadIsParent(session, true); err != nil {
 			return err
 		}
-		defer func() { _ = conn.Exec(ctx, "DROP TABLE IF EXISTS "+schemachange.TrialTable.Quoted()) }() // the next trial replaces it
-		trial, err = schemachange.Try(session, func(statement string) error { return conn.Exec(ctx, statement) }, change, t)
+		err := withTrial(ctx, conn, func(exec func(string) error) (err error) {
+			trial, err = schemachange.Try(queryWith(context.WithoutCancel(ctx), conn), exec, change, t)
+			return err
+		})
 		if refusal, isRefusal := errors.AsType[*mariadb.Error](err); isRefusal {
 			refusal.Message = strings.ReplaceAll(refusal.Message, schemachange.TrialTable.Table, t.Name.Table)
 			return fmt.Errorf("the server refuses this change with the %w; correct the statement", err)

@@ -48,7 +48,7 @@ func (b *build) copyTable(ctx context.Context, server Server) error {
 	_, err = program.Runner{}.Run(ctx, program.Program{
 		Command: []string{
 			copyTool, "--execute", "--alter", j.Details.Clauses, "--new-table-name", copied.Table,
-			"--no-swap-tables", "--no-drop-triggers", "--no-drop-new-table", "--no-check-alter", "--no-check-unique-key-change",
+			"--no-swap-tables", "--no-drop-triggers", "--no-drop-new-table",
 			// The other nodes keep up, so flow control does not stop the clients, and a successor has no backlog.
 			"--chunk-time", "0.05", "--sleep", "0.05", "--max-flow-ctl", "0", "--no-check-plan", "--chunk-size-limit", "0",
 			"--max-load", "Threads_running=1000000", "--critical-load", "Threads_running=1000000",

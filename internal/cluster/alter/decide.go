@@ -14,7 +14,7 @@ type action int
 const (
 	store  action = iota // nothing else
 	admit                // check the privileges of its owner, and read its table
-	adopt                // finish it without its owner
+	pin                  // keep the server from dropping the index of a foreign key
 	finish               // send its last statement
 	drop                 // drop the indexes that are left
 	end                  // remove what else it has created
@@ -86,27 +86,24 @@ func (s situation) advance(j schemachange.Job) (schemachange.Order, step) {
 	busy := s.find(func(_ string, m Member) bool { return m.Part.Activity != "" })
 	failed := s.find(func(_ string, m Member) bool { return isCurrent(m) && m.Part.Failure.Number != 0 })
 	unbuilt := s.find(func(name string, m Member) bool { return !m.Part.IsBuilt && (j.IsLocal() || name == s.Holder) })
-	isIrreversible := s.find(func(_ string, m Member) bool { return isCurrent(m) && m.Part.IsIrreversible }) != ""
 
-	// The replicated DDL of a job comes at its end, and for a copy also at its beginning.
-	isBetweenDDL := j.State == schemachange.Working && (j.IsLocal() && (unbuilt != "" || silent != "") || s.Members[s.Holder].Part.IsCopying)
+	// The replicated DDL of a job comes at its end, and can come at its beginning.
+	isBuilding := j.IsLocal() && !j.Details.MayReplaceKey && (unbuilt != "" || silent != "")
+	isBetweenDDL := j.State == schemachange.Working && (isBuilding || s.Members[s.Holder].Part.IsCopying)
 	order := schemachange.Order{Job: j, IsOneApplier: j.Details.HasRelations && !isBetweenDDL}
 	next := step{job: j}
 	enter := func(state schemachange.State, failure schemachange.Failure) {
 		next.job.State, next.job.Failure, next.job.Progress = state, failure, ""
 	}
 	switch {
-	case isIrreversible && j.State != schemachange.Ready && (j.IsExpired || j.State == schemachange.Cleaning):
-		enter(schemachange.Working, schemachange.Failure{})
-		next.action, next.job.Details.Cluster, order.Builder = adopt, s.cluster, busy
 	case j.IsExpired && j.State == schemachange.Ready && j.IsOwned: // only the nodes can tell whether its last statement has run
 		enter(schemachange.Cleaning, schemachange.Failure{})
 	case j.IsExpired && j.State != schemachange.Cleaning:
 		enter(schemachange.Cleaning, schemachange.Failure{Number: interrupted, Text: "the change was aborted"})
-	case failed != "" && j.State == schemachange.Working && !isIrreversible:
+	case failed != "" && j.State == schemachange.Working:
 		enter(schemachange.Cleaning, s.Members[failed].Part.Failure)
 	case j.State == schemachange.Ready:
-		if !j.IsOwned && (!order.IsOneApplier || s.hasOneApplier()) {
+		if !j.IsOwned && busy == "" && (!order.IsOneApplier || s.hasOneApplier()) {
 			next.action = finish
 		}
 	case busy != "":
@@ -128,13 +125,16 @@ func (s situation) advance(j schemachange.Job) (schemachange.Order, step) {
 		}
 	case unbuilt == "":
 		enter(schemachange.Ready, schemachange.Failure{})
-	case failed != "":
-		next.job.Progress = "waiting for another attempt, because the change cannot be undone: " + s.Members[failed].Part.Failure.Text
+	case j.Details.MayReplaceKey:
+		next.action = pin
 	default:
 		if reason := cmp.Or(s.whyNoBuild(j, unbuilt), s.whyNoStart()); reason != "" {
 			next.job.Progress = "waiting: " + reason
-		} else {
-			order.Builder, next.job.Progress = unbuilt, unbuilt+" begins"
+			break
+		}
+		// A copy begins by dropping the last one. So the row must first show that no former holder can still declare that one ready.
+		if next.job.Progress = unbuilt + " begins"; j.IsLocal() || next.job.Progress == j.Progress {
+			order.Builder = unbuilt
 		}
 	}
 	return order, next

@@ -46,7 +46,7 @@ func (s *scene) add(kind schemachange.Kind, table string) {
 func (s *scene) summary() string {
 	order, steps := s.decide(s.jobs)
 	last := steps[len(steps)-1]
-	text := fmt.Sprint([]string{"", "admit", "adopt", "finish", "drop", "end", "remove"}[last.action], " ", last.job.State)
+	text := fmt.Sprint([]string{"", "admit", "pin", "finish", "drop", "end", "remove"}[last.action], " ", last.job.State)
 	if order.Builder != "" {
 		text += " on " + order.Builder
 	}
@@ -63,7 +63,6 @@ func TestDecide(t *testing.T) {
 	const working, ready, cleaning = schemachange.Working, schemachange.Ready, schemachange.Cleaning
 	built := func(m *Member) { m.Part.IsBuilt = true }
 	building := func(m *Member) { m.IsSynced, m.Part.Activity = false, "builds" }
-	irreversible := func(m *Member) { m.Part.IsBuilt, m.Part.IsIrreversible = true, true }
 	full := func(m *Member) { m.Part.Failure.Number = diskFull }
 	for name, c := range map[string]struct {
 		state  schemachange.State
@@ -87,16 +86,13 @@ func TestDecide(t *testing.T) {
 			s.Count, s.Members["db4"] = 5, s.Members["db3"]
 			s.set("db2", building)
 		}, "working on db2"},
-		"standby ends a build":                   {working, func(s *scene) { s.set("db2", func(m *Member) { building(m); m.IsStaying = false }) }, "working"},
-		"a node that is away builds later":       {working, func(s *scene) { s.set("db1 db2", built); delete(s.Members, "db3") }, "ready"},
-		"a full disk undoes the job":             {working, func(s *scene) { s.set("db2", building); s.set("db3", full) }, "cleaning error 1114"},
-		"an abort undoes the job":                {working, func(s *scene) { s.jobs[0].IsExpired = true }, "cleaning error 1317"},
-		"a restore undoes the job":               {ready, func(s *scene) { s.cluster = "new" }, "cleaning error 1317"},
-		"an irreversible job outlasts a failure": {working, func(s *scene) { s.set("db2", irreversible); s.set("db3", full) }, "working"},
-		"and its client":                         {working, func(s *scene) { s.set("db2", irreversible); s.jobs[0].IsExpired = true }, "adopt working"},
-		"also if the client leaves last":         {cleaning, func(s *scene) { s.set("db2", irreversible) }, "adopt working"},
+		"standby ends a build":             {working, func(s *scene) { s.set("db2", func(m *Member) { building(m); m.IsStaying = false }) }, "working"},
+		"a node that is away builds later": {working, func(s *scene) { s.set("db1 db2", built); delete(s.Members, "db3") }, "ready"},
+		"a full disk undoes the job":       {working, func(s *scene) { s.set("db2", building); s.set("db3", full) }, "cleaning error 1114"},
+		"an abort undoes the job":          {working, func(s *scene) { s.jobs[0].IsExpired = true }, "cleaning error 1317"},
+		"a restore undoes the job":         {ready, func(s *scene) { s.cluster = "new" }, "cleaning error 1317"},
 		"a report from before the last statement does not count": {cleaning, func(s *scene) {
-			s.set("db2", func(m *Member) { irreversible(m); m.Part.State = ready })
+			s.set("db2", func(m *Member) { m.Part.State, m.Part.Leftovers = ready, []sqltext.TableName{s.jobs[0].Table} })
 		}, "cleaning"},
 		"the service finishes a job of root": {ready, func(*scene) {}, "finish ready"},
 		"a client finishes its own":          {ready, func(s *scene) { s.jobs[0].IsOwned = true }, "ready"},
@@ -108,11 +104,16 @@ func TestDecide(t *testing.T) {
 		"the end":                                {cleaning, func(*scene) {}, "end ended"},
 		"a released result is removed":           {schemachange.Ended, func(s *scene) { s.jobs[0].IsExpired = true }, "remove ended"},
 		"foreign keys do not slow down a build":  {working, func(s *scene) { s.jobs[0].Details.HasRelations = true }, "working on db2"},
-		"but the last statement waits for one applier": {working, func(s *scene) {
+		"the last statement waits for one applier": {working, func(s *scene) {
 			s.jobs[0].Details.HasRelations = true
 			s.set("db1 db2 db3", built)
 		}, "working one-applier"},
-		"only the holder copies":             {working, func(s *scene) { s.jobs[0].Kind = schemachange.CopyTable }, "working on db1"},
+		"a copy is announced in the row first": {working, func(s *scene) { s.jobs[0].Kind = schemachange.CopyTable }, "working"},
+		"only the holder copies":               {working, func(s *scene) { s.jobs[0].Kind, s.jobs[0].Progress = schemachange.CopyTable, "db1 begins" }, "working on db1"},
+		"no copy is swapped in while one runs": {ready, func(s *scene) { s.jobs[0].Kind = schemachange.CopyTable; s.set("db2", building) }, "ready"},
+		"the index of a foreign key is pinned before any build": {working, func(s *scene) {
+			s.jobs[0].Details.HasRelations, s.jobs[0].Details.MayReplaceKey, s.hasWaitedForAppliers = true, true, true
+		}, "pin working one-applier"},
 		"a copy ends with a move":            {working, func(s *scene) { s.jobs[0].Kind = schemachange.CopyTable; s.set("db2", building) }, "working"},
 		"a second job waits":                 {working, func(s *scene) { s.set("db1 db2 db3", built); s.add(schemachange.Rebuild, "items") }, "working"},
 		"DDL waits for the job of its table": {working, func(s *scene) { s.add(schemachange.Prepare, "orders") }, "working on db2"},

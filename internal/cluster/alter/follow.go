@@ -153,8 +153,6 @@ func (c Command) abort(ctx context.Context, j schemachange.Job) error {
 			return fmt.Errorf("the job has already made its change of %s; undo that with another statement", j.Table)
 		case !exists:
 			return nil
-		case !now.IsExpired && now.State == schemachange.Working:
-			return errors.New("the job goes on, because its index has replaced that of a foreign key; wait for its end, and then change the table again")
 		case now.State == schemachange.Cleaning && !now.IsOwned:
 			isComplete, j = true, now
 		}

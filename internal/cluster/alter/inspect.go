@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 	"syscall"
-	"time"
 
 	"holdfast/internal/mariadb"
 	"holdfast/internal/program"
@@ -16,11 +15,8 @@ import (
 )
 
 // inspect reads how far this node is with a job. It trusts no memory of an index, because a state transfer can bring or remove it.
-func (w *worker) inspect(ctx context.Context, conn *mariadb.Conn, j schemachange.Job) error {
-	if w.part.Failure.Number != 0 && time.Now().After(w.nextAttempt) {
-		w.part.Failure, w.hasRoom = schemachange.Failure{}, false
-	}
-	if w.build == nil && w.shortestSince.IsZero() { // otherwise the server is behind
+func (w *worker) inspect(ctx context.Context, conn *mariadb.Conn, j schemachange.Job, own Member) error {
+	if w.build == nil && w.shortestSince.IsZero() && own.IsSynced { // otherwise the server can be far behind
 		if err := w.inspectTable(ctx, conn, j); err != nil {
 			return err
 		}
@@ -37,9 +33,9 @@ func (w *worker) inspect(ctx context.Context, conn *mariadb.Conn, j schemachange
 		return err
 	}
 	if lack := d.lacks(needed); lack != "" {
-		w.fail(j, &mariadb.Error{Number: diskFull, Message: lack + "; make room there"})
-	} else if j.Kind == schemachange.CopyTable && !w.hasRoom && findCopyTool() != nil {
-		w.fail(j, findCopyTool())
+		w.part.Failure = newFailure(j, w.Name, &mariadb.Error{Number: diskFull, Message: lack + "; make room there"})
+	} else if j.Kind == schemachange.CopyTable && !w.hasRoom {
+		w.part.Failure = newFailure(j, w.Name, findCopyTool())
 	}
 	w.hasRoom = true
 	return nil
@@ -54,13 +50,13 @@ func (w *worker) inspectTable(ctx context.Context, conn *mariadb.Conn, j schemac
 		return err
 	}
 	names, p := j.WorkIndexes(), w.part
-	p.Job, p.State, p.IsBuilt, p.IsIrreversible, p.Leftovers = j.ID, j.State, w.hasBuilt, t.NeedsOneOf(names), nil
-	switch j.Kind {
-	case schemachange.AddIndexes:
+	p.Job, p.State, p.IsBuilt, p.Leftovers = j.ID, j.State, w.hasRebuilt || w.hasCopied, nil
+	if j.Kind == schemachange.AddIndexes {
 		p.IsBuilt = !slices.ContainsFunc(names, func(name string) bool { return !t.HasIndex(name) })
-	case schemachange.CopyTable: // another holder may have begun the copy again
-		w.hasBuilt = w.hasBuilt && w.lastRound().Holder == w.Name
-		p.IsBuilt = w.hasBuilt
+	}
+	// While the job has waited for its turn, another one can have added the index. The server then answers the statement at once.
+	if j.State == schemachange.Working && slices.ContainsFunc(j.Indexes, func(i schemachange.Index) bool { return t.HasIndex(i.Name) }) {
+		p.Failure = schemachange.Failure{Number: notSupported, Text: "another statement has added an index of the same name"}
 	}
 	if j.State == schemachange.Cleaning && slices.ContainsFunc(names, t.HasIndex) {
 		p.Leftovers = []sqltext.TableName{j.Table}

@@ -11,7 +11,6 @@ import (
 
 	"holdfast/internal/mariadb"
 	"holdfast/internal/schemachange"
-	"holdfast/internal/sqltext"
 )
 
 const (
@@ -101,9 +100,11 @@ func (l *leader) carryOut(ctx context.Context, conn *mariadb.Conn, cluster strin
 		return conn.Exec(ctx, j.DeleteStatement())
 	case admit:
 		j, err = admitJob(queryWith(ctx, conn), j, cluster)
-	case adopt:
-		l.Say(fmt.Sprintf("the schema change of %s goes on, because its index has replaced that of a foreign key", j.Table))
-		err = conn.Exec(ctx, j.ExpireStatement(rootLease))
+	case pin:
+		j.Details.MayReplaceKey = false
+		if j.Details.Replaced, err = pinIndexes(ctx, l.Server, conn, j); !isPassing(err) {
+			j.State, j.Failure, err = schemachange.Cleaning, newFailure(j, "", err), nil
+		}
 	case finish:
 		if err = finishJob(ctx, conn, j); err == nil || !isPassing(err) {
 			j.State, j.Failure, err = schemachange.Cleaning, newFailure(j, "", err), nil
@@ -113,11 +114,14 @@ func (l *leader) carryOut(ctx context.Context, conn *mariadb.Conn, cluster strin
 			err = dropIndexes(ctx, conn, j, next.leftovers...)
 			l.nextDrop = time.Now().Add(reportTime)
 		}
+		if !isPassing(err) { // the comparison of the nodes then reports the index
+			j.State, j.Failure, err = schemachange.Ended, schemachange.Failure{Number: unknownError, Text: "an index is left: " + err.Error()}, nil
+		}
 	case end:
 		err = cleanUp(ctx, conn, j)
 	case store:
 	}
-	if err != nil || next.action != adopt && j.State == old.State && j.Progress == old.Progress {
+	if err != nil || next.action != pin && j.State == old.State && j.Progress == old.Progress {
 		return err
 	}
 	if j.State == schemachange.Ended && !j.IsOwned && !j.IsExpired {
@@ -126,7 +130,7 @@ func (l *leader) carryOut(ctx context.Context, conn *mariadb.Conn, cluster strin
 	if j.State != old.State && j.Kind != schemachange.Prepare {
 		l.Say(strings.TrimSuffix(fmt.Sprintf("the schema change of %s is %s: %s", j.Table, j.State, j.Failure.Text), ": "))
 	}
-	return cmp.Or(err, conn.Exec(ctx, j.UpdateStatement(old.State)))
+	return cmp.Or(err, conn.Exec(ctx, j.UpdateStatement(old)))
 }
 
 // newFailure returns what the owner of a job learns of an error, which may be nil. node is "" for an error of all nodes.
@@ -145,40 +149,4 @@ func newFailure(j schemachange.Job, node string, err error) schemachange.Failure
 		f.Text = "on " + node + ": " + f.Text
 	}
 	return f
-}
-
-func finishJob(ctx context.Context, conn *mariadb.Conn, j schemachange.Job) error {
-	switch j.Kind {
-	case schemachange.AddIndexes:
-		return conn.Exec(ctx, j.LastStatement(true))
-	case schemachange.CopyTable:
-		return swapTables(ctx, conn, j)
-	default: // a rebuild changes nothing that a replica or a restore needs
-		return nil
-	}
-}
-
-// dropIndexes is replicated, so that a replica, a restore and a node that is away drop them, too.
-func dropIndexes(ctx context.Context, conn *mariadb.Conn, j schemachange.Job, tables ...sqltext.TableName) error {
-	for i, table := range tables {
-		if slices.Contains(tables[:i], table) {
-			continue
-		}
-		if _, err := queryWith(ctx, conn)(j.DropStatement(table)); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-func cleanUp(ctx context.Context, conn *mariadb.Conn, j schemachange.Job) error {
-	switch {
-	case j.Kind == schemachange.CopyTable:
-		return cmp.Or(removeCopy(ctx, conn, j), restoreKeyNames(ctx, conn, j))
-	case j.Kind == schemachange.AddIndexes && j.Failure.Number != 0: // no member has them, but a node that is away may
-		if err := dropIndexes(ctx, conn, j, j.Table); err != nil && isPassing(err) {
-			return err
-		}
-	}
-	return nil
 }

@@ -1,6 +1,7 @@
 package alter
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -31,6 +32,19 @@ func (s Server) withSession(ctx context.Context, use func(*mariadb.Conn) error) 
 	return use(conn)
 }
 
+// withTrial calls use with a function that runs a statement on this node only. The session cannot replicate afterwards.
+func withTrial(ctx context.Context, conn *mariadb.Conn, use func(exec func(statement string) error) error) error {
+	const local, lock = "SET wsrep_on = OFF, sql_log_bin = 0", "DO GET_LOCK('holdfast trial', 600)"
+	if err := conn.Exec(ctx, local, lock); err != nil {
+		return err
+	}
+	// A trial takes moments. If it ended with ctx, its table would stay.
+	limited, cancel := context.WithTimeout(context.WithoutCancel(ctx), mariadb.QueryTime)
+	defer cancel()
+	err := use(func(statement string) error { return conn.Exec(limited, statement) })
+	return cmp.Or(err, conn.Exec(limited, "DROP TABLE IF EXISTS "+schemachange.TrialTable.Quoted()))
+}
+
 // Numbers of MariaDB's errors.
 const (
 	notReady       = 1047
@@ -43,6 +57,7 @@ const (
 	diskFull       = 1114
 	noSuchGrant    = 1141
 	lockTimeout    = 1205
+	notSupported   = 1846
 	killed         = 1927
 )
 
@@ -57,7 +72,7 @@ func queryWith(ctx context.Context, conn *mariadb.Conn) ddl.Session {
 	}
 }
 
-// isPassing reports whether an error comes from the state of the cluster, so that another attempt can succeed.
+// isPassing reports whether an error is nil, or comes from the state of the cluster, so that another attempt can succeed.
 func isPassing(err error) bool {
 	return slices.Contains([]int{0, notReady, shuttingDown, lockTimeout, mariadb.Deadlock, interrupted, killed}, mariadb.Number(err))
 }

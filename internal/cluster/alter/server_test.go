@@ -18,7 +18,7 @@ import (
 // server is one real server without Galera, for what does not depend on other nodes.
 type server struct {
 	*testing.T
-	socket  string
+	server  Server
 	conn    *mariadb.Conn
 	session ddl.Session
 }
@@ -32,7 +32,7 @@ func TestWithServer(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			err := Server(func() string { return socket }).withSession(t.Context(), func(conn *mariadb.Conn) error {
-				s := server{t, socket, conn, queryWith(t.Context(), conn)}
+				s := server{t, func() string { return socket }, conn, queryWith(t.Context(), conn)}
 				s.exec(append(commitmark.Statements(), schemachange.Statements()...)...)
 				s.exec("SET sql_mode = 'STRICT_ALL_TABLES'", "DROP TABLE IF EXISTS app.orders", "CREATE OR REPLACE DATABASE app", "USE app",
 					"CREATE TABLE customers (id INT PRIMARY KEY)")
@@ -75,8 +75,8 @@ func (s server) try(clauses string) (schemachange.Change, *schemachange.Trial) {
 
 // testLastStatement: after a build, it reads no row; with or without one, it gives the table of the plain statement.
 func testLastStatement(s server) {
-	const create = "CREATE OR REPLACE TABLE orders (id INT PRIMARY KEY, customer INT REFERENCES customers (id), `a``b` VARCHAR(50), note TEXT," +
-		" twice INT AS (2 * id), KEY id (id))"
+	const create = "CREATE OR REPLACE TABLE orders (id INT PRIMARY KEY, customer INT, `a``b` VARCHAR(50), note TEXT," +
+		" twice INT AS (2 * id), KEY id (id), CONSTRAINT buyer FOREIGN KEY (customer) REFERENCES customers (id))"
 	for _, clauses := range []string{
 		"ADD INDEX (id)", "ADD KEY `x y` (`a``b`(5) DESC, id) COMMENT 'it''s', ADD KEY (note(20))", "ADD INDEX i USING BTREE (id, customer) IGNORED",
 		"ADD INDEX (twice)", "ADD INDEX named (customer, id)", "ADD INDEX (customer, id)",
@@ -84,21 +84,24 @@ func testLastStatement(s server) {
 		s.exec(create, "ALTER TABLE orders "+clauses)
 		want := s.readOrders().Definition
 		j := schemachange.NewJob(schemachange.Parse("ALTER TABLE orders "+clauses, "", "app")[0], schemachange.NodeByNode)
-		for _, statements := range [][]string{{j.BuildStatement(), j.LastStatement(false) + ", ALGORITHM=INSTANT"}, {j.LastStatement(false)}} {
-			if s.exec(append([]string{create}, statements...)...); s.readOrders().Definition != want {
-				s.Errorf("%q gives\n%s\nwant\n%s", statements, s.readOrders().Definition, want)
+		build := func(isRepeatable bool) {
+			var err error
+			s.exec(create)
+			if j.Details.Replaced, err = pinIndexes(s.Context(), s.server, s.conn, j); err != nil {
+				s.Fatal(err)
 			}
+			if isRepeatable {
+				j.Indexes = s.readOrders().WithNames(j.Indexes)
+			}
+			// It can be undone.
+			s.exec(j.BuildStatement(), j.DropStatement(orders), j.BuildStatement(), j.LastStatement(isRepeatable)+", ALGORITHM=INSTANT")
 		}
-		s.exec(create)
-		j.Indexes = s.readOrders().WithNames(j.Indexes)
-		s.exec(j.BuildStatement())
-		if got := s.readOrders().NeedsOneOf(j.WorkIndexes()); got != strings.Contains(clauses, "(customer") {
-			s.Errorf("%s: a foreign key needs it: %t", clauses, got)
-		}
-		s.exec(j.LastStatement(true) + ", ALGORITHM=INSTANT")
-		once := s.readOrders().Definition
-		if s.exec(j.LastStatement(true)); s.readOrders().Definition != once || strings.Count(once, "KEY") != strings.Count(want, "KEY") {
-			s.Errorf("%s, repeated, gives\n%s\nwant\n%s", clauses, s.readOrders().Definition, want)
+		for name, run := range []func(){
+			func() { s.exec(create, j.LastStatement(false)) }, func() { build(false) }, func() { build(true); s.exec(j.LastStatement(true)) },
+		} {
+			if run(); cleanUp(s.Context(), s.conn, j) != nil || s.readOrders().Definition != want {
+				s.Errorf("%s, in the way %d, gives\n%s\nwant\n%s", clauses, name, s.readOrders().Definition, want)
+			}
 		}
 	}
 }
@@ -131,6 +134,7 @@ func testMethods(s server) {
 	}
 	for change, undo := range map[string]string{
 		"CREATE TRIGGER t BEFORE INSERT ON orders FOR EACH ROW SET NEW.total = 1": "DROP TRIGGER t",
+		"ALTER TABLE orders ADD CONSTRAINT positive CHECK (id > 0)":               "ALTER TABLE orders DROP CONSTRAINT positive",
 		"CREATE TABLE items (id INT PRIMARY KEY REFERENCES orders (id))":          "DROP TABLE items",
 	} {
 		s.exec(change)
@@ -171,12 +175,12 @@ func testPrivileges(s server) {
 		"CREATE USER u@elsewhere; GRANT ALL ON *.* TO u@elsewhere": false,
 	} {
 		s.exec(sqltext.Statements("DROP USER IF EXISTS u, u@elsewhere; CREATE USER u; DELETE FROM " + schemachange.JobsTable + ";" + grants)...)
-		client, err := mariadb.Login{Socket: s.socket, User: "u"}.Connect(s.Context())
+		client, err := mariadb.Login{Socket: s.server(), User: "u"}.Connect(s.Context())
 		if err != nil {
 			s.Fatal(err)
 		}
 		j := schemachange.NewJob(schemachange.Parse("CREATE INDEX i ON orders (n)", "", "app")[0], schemachange.NodeByNode)
-		rows, err := client.Query(s.Context(), j.RequestCall(), j.RequestCall(), j.ReadCall(0))
+		rows, err := client.Query(s.Context(), j.RequestCall(), j.RequestCall(), j.ReadCall())
 		client.Close()
 		jobs, _ := readJobs(s.Context(), s.conn)
 		if j.Update(rows); err != nil || j.State != schemachange.Requested || len(jobs) != 1 {

@@ -91,6 +91,9 @@ func (s *Service) report(change func(*schemachange.Pulse)) {
 // Run works until ctx ends. Then it ends its build, and restores the settings of the server.
 func (s *Service) Run(ctx context.Context) {
 	w := &worker{Service: s, settings: readSettings(s.SettingsFile)}
+	if _, isDesynced := w.settings.changed[desyncVariable]; isDesynced {
+		w.shortest, w.shortestSince = -1, time.Now()
+	}
 	var loops sync.WaitGroup
 	for signal, step := range map[chan struct{}]func(context.Context, Round) error{s.toLead: (&leader{Service: s}).step, s.toWork: w.step} {
 		loops.Go(func() {

@@ -12,15 +12,11 @@ import (
 )
 
 const (
-	// mostAttempts limits the builds that other statements end, or that wait too long for a lock.
-	mostAttempts = 10
 	attemptPause = 3 * time.Second
-	// failurePause passes before a node tries again what has failed. That happens only if the job cannot be undone.
-	failurePause = time.Minute
 	// shortQueue is Galera's default limit for flow control. A node with a shorter queue has caught up.
 	shortQueue = 16
 	// catchUpPatience ends the wait of a node that is slower than the writers. Flow control then helps it.
-	catchUpPatience = 30 * time.Second
+	catchUpPatience = 5 * time.Minute
 	// inspectionTime keeps a server that is locked from delaying the next order.
 	inspectionTime = 5 * time.Second
 )
@@ -44,7 +40,8 @@ type memory struct {
 	job         string
 	part        schemachange.Part
 	hasRoom     bool // for the whole job
-	hasBuilt    bool
+	hasRebuilt  bool
+	hasCopied   bool
 	attempts    int
 	nextAttempt time.Time
 }
@@ -61,13 +58,14 @@ func (w *worker) step(ctx context.Context, r Round) error {
 		b.cancel()
 	}
 	w.collect()
-	if w.job != j.ID && w.build == nil {
+	if j.ID != "" && w.job != j.ID && w.build == nil { // a failover leaves a gap between two orders for one job
 		w.memory = memory{job: j.ID}
 	}
+	w.hasCopied = w.hasCopied && isHolder // the next holder begins the copy again
 	defer func() { w.report(func(p *schemachange.Pulse) { p.Part = w.part }) }()
 	own, isMember := r.Members[w.Name]
 	if w.followCatchUp(own, isHolder); j.ID == "" && !w.order.IsOneApplier && len(w.settings.changed) == 0 && w.build == nil {
-		w.part = schemachange.Part{}
+		w.part = schemachange.Part{Failure: w.part.Failure}
 		return nil
 	}
 	limited, cancel := context.WithTimeout(ctx, inspectionTime)
@@ -76,7 +74,7 @@ func (w *worker) step(ctx context.Context, r Round) error {
 		if err := w.applySettings(limited, conn, own); err != nil || j.ID == "" || !isMember || j.ID != w.job {
 			return err
 		}
-		if err := w.inspect(limited, conn, j); err != nil || !w.isDue(j, own) {
+		if err := w.inspect(limited, conn, j, own); err != nil || !w.isDue(j, own) {
 			return err
 		}
 		b := &build{job: j, isOnHolder: isHolder}
@@ -114,19 +112,23 @@ func (w *worker) collect() {
 	}
 	switch err := b.err; {
 	case err == nil:
-		w.hasBuilt = true
+		w.hasRebuilt, w.hasCopied = b.job.Kind == schemachange.Rebuild, b.job.Kind == schemachange.CopyTable
 	case errors.Is(err, context.Canceled):
 	// A rebuild repeats the changes of its clients in their order, and can find a duplicate that a later change removes.
-	case w.attempts+1 < mostAttempts && (isPassing(err) || mariadb.Number(err) == duplicateRow):
+	case w.attempts+1 < mostAttempts(b.job) && (isPassing(err) || mariadb.Number(err) == duplicateRow):
 		w.attempts, w.nextAttempt = w.attempts+1, time.Now().Add(attemptPause)
 		w.Say(fmt.Sprintf("the schema change of %s begins again on this node: %v", b.job.Table, err))
 	default:
-		w.fail(b.job, err)
+		w.part.Failure = newFailure(b.job, w.Name, err)
 	}
 }
 
-func (w *worker) fail(j schemachange.Job, err error) {
-	w.part.Failure, w.attempts, w.nextAttempt = newFailure(j, w.Name, err), 0, time.Now().Add(failurePause)
+// mostAttempts limits the builds that other statements end, or that wait too long for a lock. The tool of a copy waits by itself.
+func mostAttempts(j schemachange.Job) int {
+	if j.IsLocal() {
+		return 10
+	}
+	return 3
 }
 
 // followCatchUp ends the time in which a node stays desynced after its build. Its backlog would otherwise slow down all writes.
@@ -144,7 +146,7 @@ func (w *worker) wantedSettings(b *build, own Member) map[string]string {
 	const largestRowLog = "1099511627776" // only the disk limits the changes during a build
 	wanted := map[string]string{}
 	// A long queue can still have the statement.
-	if _, isLimited := w.settings.changed[appliersVariable]; w.order.IsOneApplier || isLimited && own.IsSynced && own.Queue >= shortQueue {
+	if _, isLimited := w.settings.changed[appliersVariable]; w.order.IsOneApplier || isLimited && own.Queue >= shortQueue {
 		wanted[appliersVariable] = "1"
 	}
 	switch isBuilding := b != nil && b.job.IsLocal(); {

@@ -112,7 +112,7 @@ func testNoFalseAlarm(s *servers) {
 
 func testCompareAndRepair(s *servers) {
 	job := schemachange.Job{ID: "01", Kind: schemachange.AddIndexes, Table: sqltext.TableName{Database: "app", Table: "t"}, State: schemachange.Working}
-	s.sql("db1", schemachange.Statements()[0], job.InsertStatement(600), job.UpdateStatement(schemachange.Requested))
+	s.sql("db1", schemachange.Statements()[0], job.InsertStatement(600), job.UpdateStatement(schemachange.Job{State: schemachange.Requested}))
 	s.sql("db2", local, "ALTER TABLE child ADD KEY (id)", "ALTER TABLE t ADD KEY (changed)")
 	s.checkDifferences("db1", "db2 differs from db1 in the table app.child")
 	s.sql("db2", local, "ALTER TABLE child DROP KEY id", "ALTER TABLE t DROP KEY changed")

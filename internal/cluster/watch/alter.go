@@ -33,7 +33,7 @@ func (w *watcher) whyNoBuild() string {
 	case w.Observe().IsLocked(state.BackupLockFile):
 		return "a backup runs"
 	case w.Stat(vote.File).Exists && w.alter.IsAltering(): // a node that applies nothing would hold up a vote
-		return "the vote on DDL is still on"
+		return "the vote on DDL has not ended"
 	}
 	return ""
 }
