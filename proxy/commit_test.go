@@ -62,7 +62,7 @@ func TestAnErrorOfACommitIsNoProof(t *testing.T) {
 
 // The server commits, and reports 1213, as a node can that has left the cluster meanwhile.
 func TestAConflictWithoutAMarkCountsOnlyIfTheNodeHasStayed(t *testing.T) {
-	f := startProxy(t)
+	f := newFixture(t).start() // not parallel: the aborts of other tests could be taken for the cause of the error
 	f.createRoutines()
 	f.runAsRoot("CREATE PROCEDURE DB.commits() BEGIN " + increase + "; COMMIT; END")
 	for _, script := range []string{

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"database/sql"
 	"fmt"
 	"strings"
@@ -63,6 +64,69 @@ func TestADeadlockWithLocalDDLIsReplayed(t *testing.T) {
 	c.send(wire.Query(increase))
 	f.expect("data", c.readAnswer(mysql.COM_QUERY)+c.do("COMMIT")+f.data(), "1,0")
 	ddl.Wait()
+}
+
+// The server counts DDL when it begins, so a reading can have the statement that later aborts the transaction.
+func TestAnAbortByDDLThatWasCountedEarlierIsReplayed(t *testing.T) {
+	f := newFixture(t).start() // not parallel: the DDL of other tests would change the counters
+	f.setHook(func(_ *link, _ bool, chunk []byte) []byte {
+		return bytes.Replace(chunk, []byte("'com_alte'"), []byte("'com_none'"), 1)
+	})
+	c := f.connect(classic)
+	f.doAll(c, "BEGIN", increase)
+	for i := range 2 {
+		f.runAsRoot(fmt.Sprintf("ALTER TABLE DB.counter ADD c%d INT", i))
+		f.doAll(c, increase)
+	}
+	f.expect("data", c.do("COMMIT")+f.data(), "3,0")
+}
+
+func TestAReplayThatDDLAbortsRunsAgain(t *testing.T) {
+	const times = 6 // more than the losses that one command may have
+	f := startProxy(t)
+	alter := func() { must(f.root.Exec("ALTER TABLE " + f.name + ".counter COMMENT 'altered'")) }
+	for _, test := range []struct {
+		text       string
+		isInReplay bool // DDL can abort the other statements only while they run, so the test replaces them by the error
+	}{
+		{"SET last_insert_id=0,insert_id=", true},
+		{"SET insert_id=0", true},
+		{"information_schema.tables", false},
+		{"information_schema.statistics", false},
+		{"list_routines", false},
+		{"ROLLBACK", false},
+	} {
+		f.clear()
+		c := f.connect(classic)
+		id := f.serverID(c)
+		f.doAll(c, "BEGIN", increase, "INSERT INTO t (v) VALUES (1)")
+		alter()
+		var left atomic.Int32
+		left.Store(times)
+		var holdsTable atomic.Bool
+		f.setHook(func(_ *link, toServer bool, chunk []byte) []byte {
+			if bytes.Contains(chunk, []byte(increase)) {
+				holdsTable.Store(true)
+			}
+			if !toServer || !bytes.Contains(chunk, []byte(test.text)) || left.Load() == 0 || test.isInReplay && !holdsTable.Load() {
+				return chunk
+			}
+			left.Add(-1)
+			if !test.isInReplay {
+				return wire.Query("SIGNAL SQLSTATE '40001' SET MYSQL_ERRNO = 1213")
+			}
+			holdsTable.Store(false)
+			alter()
+			return chunk
+		})
+		f.expect(test.text, c.do("COMMIT")+f.data(), "1,0 1")
+		f.setHook(nil)
+		f.expect(test.text+", the connection", f.serverID(c), id)
+		if test.text != "list_routines" { // the watcher may have read that list
+			f.expect(test.text+", aborts left", fmt.Sprint(left.Load()), "0")
+		}
+		f.leave(c)
+	}
 }
 
 func TestClientsSeeNoErrorOfAMigration(t *testing.T) {

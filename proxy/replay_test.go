@@ -199,7 +199,7 @@ func TestAQueryThatCrashesServersRunsOnlyOnceMore(t *testing.T) {
 
 // The server keeps a report that an error or a result could not carry, and adds it to a later one.
 func TestASessionSurvivesAFailoverAfterAnError(t *testing.T) {
-	f := startProxy(t)
+	f := newFixture(t).start() // not parallel: the aborts of other tests could be taken for the cause of the error
 	f.runAsRoot("CREATE FUNCTION DB.fails() RETURNS INT DETERMINISTIC BEGIN SET @a = 1; SIGNAL SQLSTATE '45000'; RETURN 1; END")
 	const deadlock = "SIGNAL SQLSTATE '40001' SET MYSQL_ERRNO = 1213"
 	f.exec(t, "CREATE DATABASE "+f.name+"other", "CREATE PROCEDURE "+f.name+"other.deadlocks() "+deadlock,

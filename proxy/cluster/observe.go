@@ -11,14 +11,36 @@ import (
 const statusQuery = "SET STATEMENT wsrep_sync_wait=0 FOR SELECT LOWER(variable_name), variable_value, UNIX_TIMESTAMP(), @@wsrep_on " +
 	"FROM information_schema.global_status " +
 	"WHERE variable_name IN ('uptime','threads_connected','wsrep_ready','wsrep_cluster_conf_id','innodb_deadlocks'," +
-	"'wsrep_local_bf_aborts','wsrep_local_cert_failures') OR variable_name NOT LIKE '%temporary%' AND " +
+	"'wsrep_last_committed','wsrep_local_bf_aborts','wsrep_local_cert_failures') OR variable_name NOT LIKE '%temporary%' AND " +
 	"LEFT(variable_name, 8) IN ('com_alte','com_anal','com_crea','com_drop','com_opti','com_rena','com_repa','com_trun') LIMIT 200"
 
 // Conflicts are the counters of a server that show why it has rolled a transaction back.
 type Conflicts struct {
-	Definitions  int64 // DDL that has begun
-	Aborts       int64 // by Galera
-	RowDeadlocks int64
+	Definitions      int64 // DDL that has begun
+	EndedDefinitions int64 // an earlier value of Definitions, whose DDL no longer runs. Only the watcher sets it.
+	Aborts           int64 // by Galera
+	RowDeadlocks     int64
+
+	lastCommitted int64
+	advances      int // readings with a new commit since the last new DDL
+}
+
+// follow returns the counters with what the reading before them adds. The server counts DDL when it begins, and the aborts can come
+// much later. No counter shows its end, but Galera commits nothing while DDL runs. One new commit would not prove the end: it can be
+// a write that was ordered before the DDL, or the first of two statements.
+func (c Conflicts) follow(last Conflicts) Conflicts {
+	const advancesAfterEnd = 3
+	c.EndedDefinitions = last.EndedDefinitions
+	if c.Definitions != last.Definitions {
+		return c
+	}
+	if c.advances = last.advances; c.lastCommitted != last.lastCommitted {
+		c.advances++
+	}
+	if c.advances >= advancesAfterEnd {
+		c.EndedDefinitions = c.Definitions
+	}
+	return c
 }
 
 // ReadConflicts reads the counters.
@@ -73,6 +95,7 @@ func (w *watcher) observe(s *Server) error {
 			w.observed = observation{}
 		}
 		if e.note(w.observed, o, time.Now()); err == nil {
+			o.conflicts = o.conflicts.follow(w.observed.conflicts)
 			w.observed, w.observedNode, w.observedAt = o, s.Node, began
 			w.membership.Store(&o.membership)
 			w.conflicts.Store(&o.conflicts)
@@ -98,6 +121,8 @@ func parseStatus(rows [][]string) observation {
 			o.isOutside = row[3] == "1" && !strings.EqualFold(row[1], "ON")
 		case "wsrep_cluster_conf_id":
 			o.membership = row[1]
+		case "wsrep_last_committed":
+			o.conflicts.lastCommitted = number
 		case "innodb_deadlocks":
 			o.conflicts.RowDeadlocks = number
 		case "wsrep_local_bf_aborts", "wsrep_local_cert_failures":

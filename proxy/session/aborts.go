@@ -24,7 +24,7 @@ var errRunAgain = errors.New("DDL has aborted the transaction")
 // not say so. A statement that builds an index on one node takes locks in the ordinary way, and no counter has its deadlocks.
 func isAbortByDDL(before, after cluster.Conflicts, wasInTransaction bool) bool {
 	if after.Aborts != before.Aborts {
-		return after.Definitions != before.Definitions
+		return after.Definitions != before.EndedDefinitions
 	}
 	return wasInTransaction && after.RowDeadlocks == before.RowDeadlocks
 }
@@ -42,6 +42,27 @@ func canRunAgain(st *state, t *transaction, r *request) bool {
 		st.obstacle() == "" && !st.hasUnsafeWrite && t.obstacle == "" && !t.isAborted
 }
 
+// repeatAfterAborts runs statements of the proxy until no DDL aborts them. A query of information_schema locks the tables that it
+// lists, so it is aborted like a transaction. The connection must have no transaction that the client still needs.
+func (s *Session) repeatAfterAborts(run func() error) error {
+	err := run()
+	for aborts := 0; cluster.Code(err) == mysql.ER_LOCK_DEADLOCK && aborts < maxAborts; aborts++ {
+		if _, err := s.readStatus(mysql.ER_LOCK_DEADLOCK); err != nil { // it waits for the end of the DDL
+			return errors.New(err.Error()) // a loss, whatever its type
+		}
+		err = run()
+	}
+	return err
+}
+
+// rollBack ends the transaction on the server. The server reports an abort to ROLLBACK too, and then does not run it.
+func (s *Session) rollBack(then ...[]byte) error {
+	return s.repeatAfterAborts(func() error {
+		_, err := s.server.Run(append([][]byte{wire.Query(rollback)}, then...)...)
+		return err
+	})
+}
+
 // wasAbortedByDDL follows an error, and status is the one after it.
 func (s *Session) wasAbortedByDDL(code, status uint16) (bool, error) {
 	if code != mysql.ER_LOCK_DEADLOCK || status&mysql.SERVER_STATUS_IN_TRANS != 0 { // a routine can signal the error
@@ -55,6 +76,7 @@ func (s *Session) wasAbortedByDDL(code, status uint16) (bool, error) {
 	if err != nil {
 		return false, errors.New(err.Error()) // a loss, whatever its type
 	}
+	after.EndedDefinitions = before.EndedDefinitions // the next DDL of a migration may have begun, and not yet have aborted anything
 	s.conflicts = after
 	return isAbortByDDL(before, after, s.state.inTransaction()), nil
 }
@@ -67,13 +89,13 @@ func (s *Session) runAgainAfterDDL(r *request, code, status uint16) error {
 	if isByDDL, err := s.wasAbortedByDDL(code, status); !isByDDL {
 		return err
 	}
-	err := s.checkRollback(r)
+	err := s.repeatAfterAborts(func() error { return s.checkRollback(r) })
 	if _, isObstacle := errors.AsType[*endError](err); isObstacle {
 		_, err = s.server.Exec(collectReports)
 		return err
 	}
 	if err == nil {
-		_, err = s.server.Run(wire.Query(rollback), wire.Query(collectReports))
+		err = s.rollBack(wire.Query(collectReports))
 	}
 	if err != nil {
 		return errors.New(err.Error()) // a loss, whatever its type

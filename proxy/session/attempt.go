@@ -281,7 +281,7 @@ func (s *Session) noteRefusal(r *request, e *mysql.MyError) error {
 	if err != nil {
 		return errors.New(err.Error()) // a loss, whatever its type
 	}
-	if _, err := s.server.Exec(rollback); err != nil {
+	if err := s.rollBack(); err != nil {
 		return err
 	}
 	if r.isCommitting {

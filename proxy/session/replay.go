@@ -25,8 +25,22 @@ func (st *state) characteristics() [][]byte {
 	return commands
 }
 
-// restore gives the connection the open transaction and the state of the session.
+// restore gives the connection the open transaction and the state of the session. It returns errRunAgain if DDL has aborted that.
 func (s *Session) restore(r *request) error {
+	err := s.tryRestore(r)
+	if cluster.Code(err) == mysql.ER_LOCK_DEADLOCK && r.aborts < maxAborts {
+		if verdict := s.examineReplayError(mysql.ER_LOCK_DEADLOCK); !errors.Is(verdict, errDiffers) { // otherwise it is a loss
+			err = verdict
+		}
+	}
+	if errors.Is(err, errRunAgain) {
+		r.aborts++
+		s.serverSettings = &settings{} // the error may have come in place of any of the commands
+	}
+	return err
+}
+
+func (s *Session) tryRestore(r *request) error {
 	present := s.serverSettings
 	var commands [][]byte
 	switch endsReads := (r.Kind == statement.Commit || r.Kind == statement.Begin) && !s.state.hasWritten; {
@@ -37,12 +51,10 @@ func (s *Session) restore(r *request) error {
 		s.abortTransaction(s.transaction.obstacle)
 	default:
 		var err error
-		for present, err = s.replay(present); errors.Is(err, errRunAgain) && r.aborts < maxAborts; r.aborts++ {
-			present, err = s.replay(present)
-		}
-		if errors.Is(err, errDiffers) || errors.Is(err, errRunAgain) {
+		present, err = s.replay(present)
+		if errors.Is(err, errDiffers) || errors.Is(err, errRunAgain) && r.aborts >= maxAborts {
 			s.abortTransaction(differs)
-			_, err = s.server.Exec(rollback) // alone, because SET autocommit would commit if it fails
+			err = s.rollBack() // alone, because SET autocommit would commit if it fails
 		}
 		if err != nil {
 			return err
@@ -51,7 +63,6 @@ func (s *Session) restore(r *request) error {
 	}
 	commands = slices.Concat(commands, s.state.commandsFrom(present), s.state.characteristics())
 	s.isRowCountStale = true
-	// A conflict now is a loss: it may have come in place of any of the commands.
 	_, err := s.server.Run(append(commands, wire.Query(fmt.Sprint("SET last_insert_id=", s.state.lastInsertID)))...)
 	if cluster.Code(err) != 0 && !cluster.IsTransient(err) {
 		return &endError{reason: refusedByServer, cause: err}
@@ -69,7 +80,7 @@ func (s *Session) replay(present *settings) (*settings, error) {
 	if len(entries) == 0 && s.state.isAutocommit() {
 		return present, errDiffers
 	}
-	if err := s.confirmKeys(entries); err != nil {
+	if err := s.repeatAfterAborts(func() error { return s.confirmKeys(entries) }); err != nil {
 		return present, err
 	}
 	for i := range entries {
@@ -98,6 +109,10 @@ func (s *Session) replay(present *settings) (*settings, error) {
 // examineReplayError returns the result of a replay in which a statement has got an error that it did not have before.
 func (s *Session) examineReplayError(code uint16) error {
 	status, err := s.readStatus(code)
+	if e, isConflict := errors.AsType[*answerError](err); isConflict { // the abort has come after the error
+		code = e.Code
+		status, err = s.readStatus(code)
+	}
 	if err != nil {
 		return errors.New(err.Error()) // a loss, whatever its type
 	}
@@ -108,7 +123,7 @@ func (s *Session) examineReplayError(code uint16) error {
 	if !isByDDL || !canRunAgain(&s.state, &s.transaction, &request{Statement: statement.Statement{Kind: statement.Read}}) {
 		return errDiffers
 	}
-	err = s.checkEngines()
+	err = s.repeatAfterAborts(s.checkEngines)
 	if _, isObstacle := errors.AsType[*endError](err); isObstacle {
 		return errDiffers
 	}
