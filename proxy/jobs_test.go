@@ -76,7 +76,7 @@ func (s *jobService) jobs() []schemachange.Job {
 }
 
 func (s *jobService) advance(j schemachange.Job) {
-	from := j.State
+	from := j
 	switch {
 	case s.isOff.Load():
 		return
@@ -86,14 +86,14 @@ func (s *jobService) advance(j schemachange.Job) {
 		}
 		must(s.root.Exec(j.DeleteStatement()))
 		return
-	case from == schemachange.Requested:
+	case from.State == schemachange.Requested:
 		j.State, j.Progress = schemachange.Working, "waiting for the test"
 		s.mu.Lock()
 		s.kinds = append(s.kinds, string(j.Kind))
 		s.mu.Unlock()
-	case from == schemachange.Cleaning:
+	case from.State == schemachange.Cleaning:
 		j.State = schemachange.Ended
-	case from != schemachange.Working || s.isHeld.Load():
+	case from.State != schemachange.Working || s.isHeld.Load():
 		return
 	case s.failure.Load() != 0:
 		j.State, j.Failure = schemachange.Cleaning, schemachange.Failure{Number: int(s.failure.Load()), Text: "the test's failure"}
