@@ -12,6 +12,7 @@
 //	status   the result of status
 //	movein   the import of a dump
 //	convert  the conversion of tables to InnoDB
+//	alter    changes of large tables while clients write
 //	peers    questions to the other nodes, over Corosync
 //	host     the I/O: it observes the machine, and carries out steps
 package main
