@@ -30,14 +30,15 @@ does not stop the writes of the cluster. Run it on any node. Without arguments,
 it lists the jobs that change tables.
 
 A small table, and a change that the server makes instantly, need nothing
-special. Ordinary indexes and OPTIMIZE TABLE are built on one node after another.
-For other changes, pt-online-schema-change copies the table, if no value can be
-lost by that. The command refuses all others, and names the time for which they
-would stop the writes. It always refuses a change that would round or cut a value.
+special. Ordinary indexes and OPTIMIZE TABLE are built on one node after
+another. For other changes, pt-online-schema-change copies the table, if no
+value can be lost by that. The command refuses all others, and names the time
+for which they would stop the writes. It always refuses a change that would
+round or cut a value.
 
-The long methods run as a job in the cluster, which goes on after a failover, and
-if the command ends. To follow the job again, repeat the command.`,
-		Example: `  holdfast-cluster alter --dry-run shop 'ALTER TABLE orders MODIFY total BIGINT NOT NULL'
+The long methods run as a job in the cluster, which goes on after a failover,
+and if the command ends. To follow the job again, repeat the command.`,
+		Example: `  holdfast-cluster alter --dry-run shop 'ALTER TABLE orders MODIFY id BIGINT'
   holdfast-cluster alter shop 'ALTER TABLE orders ADD INDEX (created)'
   holdfast-cluster alter --abort shop.orders`,
 		Args: cobra.ArbitraryArgs,
