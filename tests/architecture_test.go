@@ -26,7 +26,8 @@ var layers = [][]string{
 	{"ocf", "cib", "packaging", "internal/program", "internal/proc", "internal/atomicfile", "internal/flock", "internal/stall", "internal/account", "internal/settings", "internal/sqltext", "internal/cli"},
 	{"internal/wsrep", "internal/fitness", "internal/link", "internal/bootstrap", "internal/nodestate", "internal/findings",
 		"internal/verdict", "internal/slo", "internal/certificate", "internal/commitmark", "internal/movesignal", "internal/gtid",
-		"internal/backupstatus", "internal/eventstate", "internal/ddl", "internal/equality", "internal/definition", "internal/schemachange"},
+		"internal/backupstatus", "internal/eventstate", "internal/ddl", "internal/equality", "internal/definition", "internal/schemachange",
+		"internal/writerport"},
 	{"internal/pacemaker", "internal/mariadb", "internal/binlog", "internal/rowsum", "internal/ping", "internal/qb", "internal/corosync",
 		"internal/vote", "agents/internal"},
 }
@@ -46,7 +47,7 @@ const ioLayer = 2
 var purePackages = []string{
 	"internal/backup/catalog", "internal/bootstrap", "agents/ipaddr2/plan", "crmbridge/incident", "crmbridge/sla", "crmbridge/health",
 	"internal/fitness", "internal/gtid", "internal/link", "internal/findings", "internal/verdict", "internal/nodestate", "agents/takeover/decide", "internal/certificate", "internal/mariadb/options",
-	"internal/ddl", "internal/equality", "internal/definition", "internal/schemachange",
+	"internal/ddl", "internal/equality", "internal/definition", "internal/schemachange", "internal/writerport",
 	"internal/cluster/state", "internal/cluster/step", "internal/cluster/plan", "internal/cluster/change", "internal/cluster/check", "internal/cluster/status",
 }
 
