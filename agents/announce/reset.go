@@ -14,6 +14,7 @@ import (
 
 	"holdfast/agents/internal/clients"
 	"holdfast/agents/internal/lan"
+	"holdfast/internal/writerport"
 )
 
 const (
@@ -76,6 +77,8 @@ func resetListedClients(link string, list clients.List) error {
 // such connection, so its kernel resets the client. If the client has closed the connection, or uses its
 // port again, nothing happens. A connection that is open on this node gets no packet.
 //
+// The clients of the inner address need no wait: they reply to the writer port of this node, whose rules reset them.
+//
 // For IPv6, it does nothing if this node does not have the address. This is so after a stop, and then the
 // clients are already reset: the kernel also sends from an address that the node does not have any more.
 func resetClients(link string, ended []connection) error {
@@ -83,11 +86,11 @@ func resetClients(link string, ended []connection) error {
 		return nil
 	}
 	ip := ended[0].Server.Addr()
-	if ip.Is4() {
+	if ip.Is4() && !writerport.IsInner(ip) {
 		if err := waitForHolder(link, ip); err != nil {
 			return err
 		}
-	} else if !isLocalAddress(ip, 0) {
+	} else if ip.Is6() && !isLocalAddress(ip, 0) {
 		return nil
 	}
 	family, _ := socketAddress(ip, 0)

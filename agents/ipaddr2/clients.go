@@ -12,6 +12,7 @@ import (
 
 	"holdfast/internal/nodestate"
 	"holdfast/internal/pacemaker"
+	"holdfast/internal/writerport"
 	"holdfast/ocf"
 )
 
@@ -29,8 +30,10 @@ const (
 )
 
 // sharesClients reports whether the nodes reset the clients of a lost node. In a network namespace, the
-// agent has no connection to Pacemaker.
-func (s settings) sharesClients() bool { return s.endConnections && s.namespace == "" }
+// agent has no connection to Pacemaker. The clients of the inner address are connected to the own address of the lost node.
+func (s settings) sharesClients() bool {
+	return s.endConnections && s.namespace == "" && !writerport.IsInner(s.wanted.IP)
+}
 
 // publishClients publishes the connections of the floating IP until ctx ends. The monitor calls it in the
 // background, so that it delays no event.

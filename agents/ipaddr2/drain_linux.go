@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"holdfast/internal/program"
+	"holdfast/internal/writerport"
 )
 
 // drainTable returns the name of the nftables table, of the family inet, that RefuseConnections adds for ip.
@@ -20,12 +21,15 @@ func drainTable(ip netip.Addr) string { return "drain-" + strings.ReplaceAll(ip.
 // dropped, the client would repeat it only after a second. The rules have no effect after lifetime.
 //
 // For IPv4, the rules also drop all other resets from ip. So the client of an ended connection waits until another
-// node has the address, as it does after the removal of the address (endConnections).
+// node has the address, as it does after the removal of the address (endConnections). The clients of the inner address
+// are reset at once, because the writer port loses no first packet.
 func (netlinkKernel) RefuseConnections(ctx context.Context, ip netip.Addr, lifetime time.Duration) error {
 	// Only the reset of a first packet has the sequence number 0.
 	protocol, addressType, output := "ip", "ipv4_addr", "ip saddr @address tcp flags & rst == rst tcp sequence != 0 drop"
 	if ip.Is6() {
 		protocol, addressType, output = "ip6", "ipv6_addr", ""
+	} else if writerport.IsInner(ip) {
+		output = ""
 	}
 	const table = `table inet %[1]s
 delete table inet %[1]s

@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"holdfast/internal/writerport"
 )
 
 // The flags of a TCP segment (RFC 9293, section 3.1).
@@ -61,7 +63,12 @@ func tcpChecksum(addresses, segment []byte) uint16 {
 
 // IsAnswered reports whether a machine has ip: it accepts or refuses a connection to MariaDB's port in the given time.
 // Unlike [FindHolder], this needs no interface, and also works for IPv6.
+//
+// The inner address always counts as answered: no other machine can reach it, so its silence proves nothing.
 func IsAnswered(ctx context.Context, ip netip.Addr, wait time.Duration) bool {
+	if writerport.IsInner(ip) {
+		return true
+	}
 	conn, err := (&net.Dialer{Timeout: wait}).DialContext(ctx, "tcp", netip.AddrPortFrom(ip, 3306).String())
 	if err == nil {
 		conn.Close()
