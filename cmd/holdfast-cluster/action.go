@@ -142,6 +142,17 @@ func serveCommand() *cobra.Command {
 	}}
 }
 
+// openPortCommand defines the step with which the unit of the service opens the writer port before Pacemaker starts.
+func openPortCommand() *cobra.Command {
+	return &cobra.Command{Use: "open-port", Hidden: true, RunE: func(c *cobra.Command, _ []string) error {
+		machine, err := host.Local()
+		if err != nil {
+			return err
+		}
+		return watch.OpenPort(c.Context(), machine)
+	}}
+}
+
 // storeCommand defines the step of setup that lets the other nodes store the secrets of some fence devices.
 func storeCommand() *cobra.Command {
 	return &cobra.Command{Use: change.StoreCommand + " NODE...", Hidden: true, Args: cobra.MinimumNArgs(1), RunE: func(_ *cobra.Command, nodes []string) error {

@@ -50,6 +50,7 @@ func newCommand() *cobra.Command {
 		followCommand(), switchCommand(), convertCommand(), alterCommand(), compareCommand(), repairCommand(),
 		migrateCommand(), upgradeCommand(), restartCommand(), encryptCommand(), rekeyCommand(), renewCommand(), authorityCommand(), abortCommand(),
 		addCommand(), replaceCommand(), removeCommand(), serveCommand(), storeCommand(), backUpCommand(), workCommand(),
+		openPortCommand(),
 	)
 	return root
 }

@@ -39,7 +39,7 @@ device with password_script, or add it to the file afterwards.`,
 	flags.SortFlags = false
 	flags.StringArrayVar(&nodes, "node", nil, "A node as `NAME=IP`; give three or more.")
 	values := map[string]*string{
-		"ADDRESS":                 flags.String("address", "", "The floating IP with its prefix length, as `IP/PREFIX`."),
+		"ADDRESS":                 flags.String("address", "", "The floating IP with its prefix length, as `IP/PREFIX`; or none."),
 		"CLUSTER_NAME":            flags.String("name", "holdfast", "The `NAME` of the cluster."),
 		"READERS":                 flags.String("readers", "", "Floating `IPs` for reading, separated by commas."),
 		"HACLUSTER_PASSWORD_FILE": flags.String("password-file", "", "A `FILE` with the password of the user hacluster."),

@@ -3,6 +3,7 @@ package verdict
 import (
 	"net/netip"
 	"slices"
+	"strconv"
 	"time"
 
 	"holdfast/internal/backupstatus"
@@ -72,6 +73,7 @@ type AddressFacts struct {
 	Resource     string
 	Address      netip.Addr
 	IsForWriting bool
+	Port         int    // the writer port, if clients cannot connect to Address; otherwise 0
 	Started      string // the node on which Pacemaker has started it
 	Successor    string // as computed in advance
 	Wait         *AddressWait
@@ -79,6 +81,14 @@ type AddressFacts struct {
 	Failure      string   // as in NodeFacts
 	Refusal      string   // why a connection has failed; only for writing
 	IsFull       bool     // the server has refused it for lack of connections
+}
+
+// entrance names where clients connect.
+func (a AddressFacts) entrance() string {
+	if a.Port != 0 {
+		return "port " + strconv.Itoa(a.Port)
+	}
+	return a.Address.String()
 }
 
 // AddressWait describes a floating IP that Pacemaker has started on a node, but that the node has not added yet.

@@ -57,7 +57,7 @@ func Judge(f Facts) Verdict {
 	} else if f.ExpectsBackups {
 		v.BackupProblems, v.Warnings = 1, append(v.Warnings, NoBackups)
 	}
-	serving := fmt.Sprintf("Clients can commit at %s on %s", j.writer.Address, j.holder)
+	serving := fmt.Sprintf("Clients can commit at %s on %s", j.writer.entrance(), j.holder)
 	switch {
 	case !v.CanCommit && j.lacksQuorum():
 		v.Level, v.Summary = Critical, "Clients cannot commit on the nodes that "+f.Observer+" reaches: they have no quorum."
@@ -89,10 +89,10 @@ func (j judgement) whyUnknown() string {
 		return "Corosync does not answer on " + j.Observer + ", so the state of the other nodes is old"
 	// A node that has just booted has no state of the others yet.
 	case j.holder == "" && w.Resource != "" && (w.Started != "" || !j.lacksQuorum()) && w.Wait == nil && w.Refusal == "":
-		return fmt.Sprintf("a machine answers at %s, but no node has reported this address; it moves or this node joins just now, or another machine has it", w.Address)
+		return fmt.Sprintf("a machine answers at %s, but no node has reported this address; it moves or this node joins just now, or another machine has it", w.entrance())
 	case w.Started != "" && j.holder == w.Started && j.isOutsideOfView(j.holder) && !j.node(j.holder).IsOnline && w.Refusal == "" &&
 		slices.ContainsFunc(j.Nodes, func(n NodeFacts) bool { return j.vote(n.Name) == ByServer && !n.hasListedAddresses() }):
-		return fmt.Sprintf("%s is lost, and a machine answers at %s, but not all nodes report their addresses", j.holder, w.Address)
+		return fmt.Sprintf("%s is lost, and a machine answers at %s, but not all nodes report their addresses", j.holder, w.entrance())
 	}
 	return ""
 }

@@ -78,7 +78,7 @@ func (j judgement) findHolder(a AddressFacts) string {
 }
 
 func (j judgement) judgeAddress(a AddressFacts) FloatingIP {
-	ip := FloatingIP{Resource: a.Resource, Address: a.Address.String(), Holder: j.findHolder(a), Wait: a.Wait}
+	ip := FloatingIP{Resource: a.Resource, Address: a.Address.String(), Port: a.Port, Holder: j.findHolder(a), Wait: a.Wait}
 	ip.IsLeased = ip.Holder != "" && a.Started != "" && ip.Holder != a.Started && j.isOutsideOfView(a.Started)
 	if s := j.node(a.Successor); a.Wait == nil && ip.Holder == a.Started && !j.isOutsideOfView(s.Name) && (s.Report == nil || !s.Report.IsTakeoverSilent) {
 		ip.Successor = a.Successor

@@ -101,6 +101,7 @@ const (
 type FloatingIP struct {
 	Resource  string       `json:"resource"`
 	Address   string       `json:"address"`
+	Port      int          `json:"port,omitempty"`      // the writer port, if clients cannot connect to the address
 	Holder    string       `json:"holder,omitempty"`    // the node that has the address
 	IsLeased  bool         `json:"leased,omitempty"`    // the holder has taken it over before Pacemaker has acted
 	Successor string       `json:"successor,omitempty"` // for an early takeover

@@ -24,7 +24,7 @@ func (t Task) Init(file string, given map[string]string, fenceOptions []string) 
 		}
 		values[key] = strings.TrimSpace(values[key] + " " + options)
 	}
-	if !strings.Contains(values["ADDRESS"], "/") {
+	if !strings.Contains(values["ADDRESS"], "/") && !strings.EqualFold(values["ADDRESS"], config.NoAddress) {
 		return step.One(step.Step{Err: config.Errorf("--address %s has no prefix length; add it, such as %[1]s/24", values["ADDRESS"])})
 	}
 	text, err := t.compose(file, values)

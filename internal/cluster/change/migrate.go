@@ -57,6 +57,7 @@ func (t Task) requireSameSettings(node string, other map[string]string) step.Pla
 		return step.Failf("%s reports no valid %s; to see why, run holdfast-cluster check there", node, config.File)
 	}
 	own := t.Shared()
+	own[config.WriterPortKey] = t.Value(config.WriterPortKey) // Shared omits it if it is empty
 	keys := where(slices.Sorted(maps.Keys(own)), func(key string) bool { return own[key] != other[key] })
 	return step.If(len(keys) > 0, step.Failf("%s and %s have different values for %s; write the same settings on every node", t.Node, node, strings.Join(keys, ", ")))
 }

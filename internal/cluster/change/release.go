@@ -98,9 +98,9 @@ func (r release) recoverNode(o *state.Observation, c state.Cluster) step.Plan {
 	case !isOld || len(r.upgraded) == 0 || r.upgrading == r.Node || c.IsPromoted(r.Node):
 		return nil
 	}
-	if _, err := o.Greet(r.Address, o.Port()); err != nil {
-		return step.If(!isRunning, step.Failf("Pacemaker does not run on %s, and no server answers on the floating IP %s. If the service is down, start the nodes with Debian 12 first, because those with Debian 13 reject them otherwise: run pcs cluster stop --force on %s, then pcs cluster start on %s, and then pcs cluster start on %[3]s",
-			r.Node, r.Address, list(r.upgraded), list(append([]string{r.Node}, r.remaining...))))
+	if err := o.GreetWriter(r.Settings); err != nil {
+		return step.If(!isRunning, step.Failf("Pacemaker does not run on %s, and no server answers on %s. If the service is down, start the nodes with Debian 12 first, because those with Debian 13 reject them otherwise: run pcs cluster stop --force on %s, then pcs cluster start on %s, and then pcs cluster start on %[3]s",
+			r.Node, r.Entrance(), list(r.upgraded), list(append([]string{r.Node}, r.remaining...))))
 	}
 	return step.Sequence(r.download(), r.install(false))
 }

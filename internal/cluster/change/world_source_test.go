@@ -109,6 +109,7 @@ func (m *machine) Ask(question string) [][]byte {
 		if other != m && m.isOnline() && other.isOnline() && other.units[state.Service].IsActive() {
 			report := plan.Report(other.observe(), state.Question(question))
 			report.CanMigrate, report.CanRefuseWrites = !other.isOlder, !other.lacksSingleWriter
+			report.CanOpenPort = !other.lacksPort
 			answer, _ := json.Marshal(report)
 			answers = append(answers, answer)
 		}

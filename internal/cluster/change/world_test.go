@@ -71,7 +71,7 @@ type machine struct {
 
 	silence                                                int // the number of observations without an answer of Pacemaker
 	isOff, isUnclean, isCutOff, isBroken, isAuthenticated  bool
-	isOlder, lacksSingleWriter, hasLocalTable              bool
+	isOlder, lacksSingleWriter, hasLocalTable, lacksPort   bool
 	hasUpdates, hasKernelUpdate, isHalfInstalled           bool
 	usesOldLibraries, hasOldTables, isBackingUp, isLacking bool
 }
@@ -103,6 +103,9 @@ func (w *world) configure(nodes, more string) {
 	}
 	var err error
 	text := fmt.Sprintf("CLUSTER_NAME=shop\nNODES=%q\nADDRESS=%s\nADDRESS_PREFIX=24\nHACLUSTER_PASSWORD=swordfish\n%s", list(words), floatingIP, more)
+	if strings.Contains(more, withoutAddress) {
+		text = strings.Replace(text, "ADDRESS="+floatingIP+"\n", "", 1)
+	}
 	if !strings.Contains(more, "BACKUP_STORE=") {
 		text += "\nBACKUP_STORE=none\n"
 	}

@@ -210,7 +210,11 @@ func clusterParts() []part {
 }
 
 func (c *checker) checkSettings() {
-	c.okf("%d nodes, floating IP %s/%d", len(c.Nodes), c.Address, c.Prefix)
+	if c.HasFloatingIP() {
+		c.okf("%d nodes, floating IP %s/%d", len(c.Nodes), c.Address, c.Prefix)
+	} else {
+		c.okf("%d nodes, writer port %d", len(c.Nodes), c.WriterPort)
+	}
 	c.wrong(c.TimingConflicts(plan.Links(c.Settings, c.o.Corosync()))...)
 }
 

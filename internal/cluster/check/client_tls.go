@@ -73,7 +73,11 @@ func (c *checker) checkOffer(node string, offer state.ClientTLS) {
 	case expiry.Grade != findings.OK:
 		c.addShared(expiry)
 	case isOwn:
-		if missing := certificate.Uncovered(offered, c.cluster.FloatingAddresses()); len(missing) > 0 {
+		names := c.cluster.FloatingAddresses()
+		if c.cluster.WriterPort().IsOpen() {
+			names = append(names, node, c.cluster.NodeAddress(node))
+		}
+		if missing := certificate.Uncovered(offered, names); len(missing) > 0 {
 			c.wrongf("the certificate that the server of %s offers to clients is not valid for %s; %s", node, strings.Join(missing, " "), renewal)
 		}
 	}

@@ -8,11 +8,13 @@ import (
 	"holdfast/internal/cluster/plan"
 	"holdfast/internal/cluster/state"
 	"holdfast/internal/nodestate"
+	"holdfast/internal/writerport"
 	"holdfast/internal/wsrep"
 )
 
 func (c *checker) checkService() {
 	c.checkFloatingIP(state.VIP, c.Address)
+	c.checkWriterPort()
 	for _, address := range c.Readers {
 		if c.cluster.Has(state.Reader(address)) {
 			c.checkFloatingIP(state.Reader(address), address)
@@ -27,10 +29,35 @@ func (c *checker) checkFloatingIP(resource, address string) {
 		c.wrongf("no node has the floating IP %s%s; see pcs status --full", address, c.cluster.LastFailure(resource, ""))
 	} else if w := c.cluster.Wait(resource); w != nil {
 		c.wrongf("the floating IP %s %s; %s", address, w, w.Remedy)
+	} else if resource == state.VIP && (!c.HasFloatingIP() || c.cluster.WriterPort().IsOnlyWay()) {
+		return // only the holder reaches the inner address
 	} else if _, err := c.o.Greet(address, c.o.Port()); err != nil {
 		c.wrongf("%v; on the node with this address, check bind_address and port in the option files, and check for a firewall", err)
 	} else {
 		c.okf("a server answers on %s port %d", address, c.o.Port())
+	}
+}
+
+const repairPort = "see journalctl -u holdfast-cluster, and run: systemctl restart " + state.Service
+
+// checkWriterPort tests the port that the cluster has. checkAppliedSettings reports another one in the settings.
+func (c *checker) checkWriterPort() {
+	port, holder := c.cluster.WriterPort(), c.cluster.Holder(state.VIP)
+	if !port.IsOpen() {
+		return
+	}
+	// Without its rules, a node refuses clients as it should, until it becomes the holder.
+	if c.o.IsRoot && !strings.Contains(c.o.Output("nft", "list", "table", "inet", writerport.Table).Stdout, " dnat ") {
+		c.wrongf("nftables has no rules for the writer port %d on %s; %s", port.Number, c.o.Node, repairPort)
+	}
+	if holder == "" || c.cluster.Wait(state.VIP) != nil { // checkFloatingIP reports these
+		return
+	}
+	address := c.cluster.NodeAddress(holder)
+	if _, err := c.o.Greet(address, port.Number); err != nil {
+		c.wrongf("%v; run holdfast-cluster check on %s, and check for a firewall", err, holder)
+	} else {
+		c.okf("the server of %s answers on %s port %d", holder, address, port.Number)
 	}
 }
 

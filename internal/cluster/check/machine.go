@@ -34,6 +34,8 @@ func (c *checker) checkOwnAddresses() {
 func (c *checker) checkInterface() {
 	c.wrong(plan.WrongPrefix(c.Settings, c.o))
 	switch {
+	case !c.HasFloatingIP() && !c.o.Output("ip", "link", "show", "dev", c.Interface).OK():
+		c.wrongf("this node has no bridge %s, so it cannot become the writer; %s", c.Interface, repairPort)
 	case c.Interface == "":
 		c.checkRoute("ADDRESS", c.Address)
 		for _, address := range c.Readers {

@@ -24,7 +24,8 @@ const Ignored = "HAND_OVER"
 type Settings struct {
 	Name         string
 	Nodes        []Node
-	Address      string // the floating IP
+	Address      string // the floating IP; with ADDRESS=none, the inner address
+	WriterPort   int    // 0 if the port is closed
 	Prefix       int
 	Interface    string
 	Readers      []string
@@ -75,7 +76,7 @@ func defaults() map[string]string {
 		"STOP_TIMEOUT": "120", "ALLOW_NON_INNODB": "no",
 		"RESTART_AFTER": "300", "RELEASE_SLOW_NODE": "yes", "MAX_BACKLOG": "1G", "OVERWRITE_INCONSISTENT": "no",
 		"DRAIN_TIMEOUT": "500", "CATCH_UP_TIMEOUT": "500", "FRESH_READS": "yes", "SINGLE_WRITER": "",
-		"REQUIRE_TLS": "no", alertCommand: "",
+		"REQUIRE_TLS": "no", alertCommand: "", WriterPortKey: "",
 		"BACKUP_STORE": "", "BACKUP_PASSWORD": "", "BACKUP_PASSWORD_FILE": "", "BACKUP_OPTIONS": "",
 	}
 }
@@ -118,6 +119,7 @@ func Parse(path, text, hostname string) (Settings, error) {
 	p.parseName()
 	p.parseNodes(hostname)
 	p.parseFloatingIPs()
+	p.parseWriterPort()
 	p.parsePassword()
 	p.parseFencing()
 	p.parseTiming()
@@ -179,6 +181,9 @@ func (s Settings) Value(key string) string { return s.values[key] }
 func (s Settings) Shared() map[string]string {
 	shared := maps.Clone(s.values)
 	maps.DeleteFunc(shared, func(key, _ string) bool { return mayHaveSecret(key) || key == alertCommand || key == "MEMORY" })
+	if s.WriterPort == 0 { // a node with an earlier release does not report the setting
+		delete(shared, WriterPortKey)
+	}
 	if !s.HasFencing() { // the options are not checked then, so a word can be the rest of a password
 		return shared
 	}

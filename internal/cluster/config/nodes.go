@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"holdfast/internal/settings"
+	"holdfast/internal/writerport"
 )
 
 // Node is a node in NODES.
@@ -198,6 +199,10 @@ func (p *parser) splitPrefix() {
 }
 
 func (p *parser) parseFloatingIPs() {
+	if !p.HasFloatingIP() {
+		p.useInnerAddress()
+		return
+	}
 	p.Address, p.Interface = p.values["ADDRESS"], p.values["ADDRESS_INTERFACE"]
 	p.checkFloatingIP("ADDRESS", p.Address)
 	limit := parseAddress(p.Address).BitLen()
@@ -230,6 +235,8 @@ func (p *parser) parseFloatingIPs() {
 func (p *parser) checkFloatingIP(key, address string) {
 	if !parseAddress(address).IsValid() {
 		p.failf("%s=%s is not an IP address; set an unused IP address in the network of the clients", key, address)
+	} else if writerport.IsInner(parseAddress(address)) {
+		p.failf("%s=%s is the inner address of the writer port; set ADDRESS=none, or another address", key, address)
 	} else if owner := p.findOwner(address); owner != "" {
 		p.failf("%s=%s is the own address of %s; set an IP address that no machine has", key, address, owner)
 	}

@@ -2,6 +2,7 @@ package plan
 
 import (
 	"cmp"
+	"net/netip"
 	"slices"
 	"strconv"
 	"strings"
@@ -11,11 +12,12 @@ import (
 	"holdfast/internal/cluster/state"
 	"holdfast/internal/nodestate"
 	"holdfast/internal/pacemaker"
+	"holdfast/internal/writerport"
 )
 
 func (p *planner) planAddress() {
 	// After three failures, or one failed start, Pacemaker avoids a node for one minute.
-	p.planFloatingIP(state.VIP, p.Address, "failure-timeout=60s")
+	p.planFloatingIP(state.VIP, p.Address, append([]string{"failure-timeout=60s"}, p.writerPort()...)...)
 	// The agent sets galera-unfit if a client cannot commit on the node. The floating IP then moves to a healthy server,
 	// and the monitor does not fail.
 	p.followServer(state.VIP, nodestate.Name(state.Galera, nodestate.Unfit))
@@ -25,6 +27,26 @@ func (p *planner) planAddress() {
 	// The same for a node that is not known to differ. That outweighs a good server, because it decides what clients read.
 	// Both together move the floating IP from a node that differs and is not good.
 	p.addRule(state.VIP, "on-equal", "score=75", "not_defined", nodestate.Differs)
+}
+
+// writerPort returns the meta attribute, unless both the settings and the cluster do without it.
+func (p *planner) writerPort() []string {
+	if p.WriterPort == 0 && p.cib.SettingsOf(state.VIP)[writerport.Attribute] == "" {
+		return nil
+	}
+	return []string{writerport.Attribute + "=" + p.Value(config.WriterPortKey)}
+}
+
+// InnerAddress returns the inner address if a node needs the bridge for it, or the zero value. The settings count as well as the
+// CIB, so that the bridge exists before setup or migrate gives the address to Pacemaker.
+func InnerAddress(s config.Settings, node string, c state.CIB) netip.Addr {
+	if ip, _ := netip.ParseAddr(c.ParametersOf(state.VIP)["ip"]); writerport.IsInner(ip) {
+		return ip
+	}
+	if ip, _ := netip.ParseAddr(s.Address); writerport.IsInner(ip) && s.HasNode(node) {
+		return ip
+	}
+	return netip.Addr{}
 }
 
 func (p *planner) addRule(resource, name string, rule ...string) {
@@ -39,6 +61,12 @@ func (p *planner) planFloatingIP(id, address string, meta ...string) {
 	// node is fenced, and the start would fail on every other node.
 	if config.IsIPv6(address) {
 		parameters = append(parameters, "nodad=true")
+	}
+	// A bridge without ports may have no carrier.
+	if !p.HasFloatingIP() {
+		parameters = append(parameters, "check_link_status=false")
+	} else if p.cib.ParametersOf(id)["nic"] == writerport.Bridge {
+		parameters = append(parameters, "check_link_status=")
 	}
 	if p.cib.ParametersOf(id)["hand_over"] != "" { // of earlier releases; pcs accepts the name only to delete it
 		parameters = append(parameters, "hand_over=")

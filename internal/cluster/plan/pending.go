@@ -48,7 +48,8 @@ func IsSetUp(s config.Settings, o *state.Observation, c state.Cluster) bool {
 // use; or "". Their agents lack some parameters, and have other defaults.
 func OlderNodes(s config.Settings, reports map[string]state.Report) string {
 	older := slices.DeleteFunc(slices.Sorted(maps.Keys(reports)), func(node string) bool {
-		return reports[node].CanMigrate && (reports[node].CanRefuseWrites || !s.SingleWriter)
+		r := reports[node]
+		return r.CanMigrate && (r.CanRefuseWrites || !s.SingleWriter) && (r.CanOpenPort || s.WriterPort == 0)
 	})
 	if len(older) == 0 {
 		return ""

@@ -51,6 +51,7 @@ type Report struct {
 	Progress    Progress `json:"progress,omitzero"`
 
 	CanRefuseWrites bool `json:"single_writer,omitempty"` // false from a release without SINGLE_WRITER
+	CanOpenPort     bool `json:"writer_port,omitempty"`   // false from a release without WRITER_PORT
 
 	Server           *Server              `json:"server,omitempty"`
 	ServerError      string               `json:"server_error,omitempty"`
@@ -115,7 +116,7 @@ func (o *Observation) Progress() Progress {
 // Report returns the report of this node.
 func (o *Observation) Report(q Question) Report {
 	r := Report{Node: o.Node, CanMigrate: true, IsChanging: o.IsLocked(LockFile), IsBackingUp: o.IsLocked(BackupLockFile), Progress: o.Progress()}
-	r.IsRekeying, r.CanRefuseWrites = o.hasRekeyFile(), true
+	r.IsRekeying, r.CanRefuseWrites, r.CanOpenPort = o.hasRekeyFile(), true, true
 	if q == Replicas {
 		r.Replica = o.replica()
 	}

@@ -99,7 +99,14 @@ func (r Reading) floatingIP(id string, address netip.Addr, isForWriting bool, no
 	if !isForWriting {
 		return a
 	}
-	greeting, err := r.Greet(address.String(), r.port(nodes))
+	var greeting state.Greeting
+	var err error
+	if port := c.WriterPort(); port.IsOnlyWay() {
+		a.Port = port.Number
+		greeting, err = r.greetWriterPort(a, nodes)
+	} else {
+		greeting, err = r.Greet(address.String(), r.port(nodes))
+	}
 	if a.IsFull = greeting.Code == state.TooManyConnections; err != nil {
 		a.Refusal = err.Error()
 	}

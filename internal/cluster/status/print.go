@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"text/tabwriter"
@@ -15,6 +16,17 @@ import (
 )
 
 const minutes = "2006-01-02 15:04"
+
+// entrances returns the floating IPs of a node, with the writer port in place of the inner address.
+func (s Status) entrances(n Node) string {
+	words := slices.Clone(n.FloatingIPs)
+	for _, ip := range s.FloatingIPs {
+		if i := slices.Index(words, ip.Address); i >= 0 && ip.Port != 0 {
+			words[i] = "port " + strconv.Itoa(ip.Port)
+		}
+	}
+	return strings.Join(words, " ")
+}
 
 // Print prints the status for people.
 func (s Status) Print(out io.Writer) {
@@ -33,7 +45,7 @@ func (s Status) Print(out io.Writer) {
 		if n.Queue != nil {
 			queue = strconv.FormatInt(*n.Queue, 10)
 		}
-		return []string{string(n.Role), n.Fitness, position, queue, string(n.Vote), strings.Join(n.FloatingIPs, " ")}
+		return []string{string(n.Role), n.Fitness, position, queue, string(n.Vote), s.entrances(n)}
 	})
 	printTable(out, "NODE\tHOLDFAST\tMARIADB\tGALERA\tPACEMAKER\tCERTIFICATE\tRESTART", s.Nodes, func(n Node) []string {
 		var cells []string

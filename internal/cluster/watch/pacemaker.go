@@ -129,13 +129,22 @@ func (p *pacemakerSource) readState() time.Duration {
 	return time.Minute
 }
 
+// readOptions returns those of the server. The server itself would know best, but a second mariadbd in the background could be
+// taken for the real one.
+func readOptions(o *state.Observation) options.List {
+	return slices.Concat(o.Options(), options.ParseDefaults(strings.Join(o.ServerArguments(), "\n"), ""))
+}
+
+func serverPort(all options.List) int {
+	port, _ := strconv.Atoi(all.Get("port")) // then the default
+	return cmp.Or(port, 3306)
+}
+
 // readDetails omits the problems at the start, when it is unknown whether the CIB has just changed.
 func (p *pacemakerSource) readDetails(isStart bool) time.Duration {
 	o := p.machine.Observe()
-	// The server itself would know best, but a second mariadbd in the background could be taken for the real one.
-	all := slices.Concat(o.Options(), options.ParseDefaults(strings.Join(o.ServerArguments(), "\n"), ""))
-	port, _ := strconv.Atoi(all.Get("port")) // then the default
-	d := details{socket: cmp.Or(all.Get("socket"), mariadb.DefaultSocket), port: cmp.Or(port, 3306), certificateEnd: o.CertificateEnd()}
+	all := readOptions(o)
+	d := details{socket: cmp.Or(all.Get("socket"), mariadb.DefaultSocket), port: serverPort(all), certificateEnd: o.CertificateEnd()}
 	d.directories = findDirectories(all)
 	if _, isSilent := p.cluster(); !isStart && !isSilent {
 		d.problems = status.TakeoverProblems(o, false)

@@ -1,4 +1,5 @@
-// Package watch forms the verdict of this node every second, writes it to [verdict.File], and runs the alert command.
+// Package watch forms the verdict of this node every second, writes it to [verdict.File], and runs the alert command. It also
+// keeps the writer port open.
 //
 // It must cost little, and never wait for a source, because the sources fail just when the verdict matters. So each
 // source is read in a goroutine of its own, and counts as silent when it takes too long. The nodes send each other their
@@ -63,6 +64,7 @@ func Run(ctx context.Context, m host.Machine, log io.Writer) {
 	// A query that hangs must not delay the end of the service.
 	go w.pacemaker.run(ctx)
 	go w.alerter.run(ctx)
+	go keepPort(ctx, m, log)
 	go host.Repeat(ctx, io.Discard, func() error { return w.pulses.Run(ctx) }) // the verdict shows a failure
 	go host.Repeat(ctx, log, func() error { return w.watchDisks(ctx) })
 	host.Repeat(ctx, log, func() error {
@@ -124,7 +126,11 @@ func (w *watcher) observe(ctx context.Context) status.Published {
 		if port == 0 {
 			port = details.port
 		}
-		err := w.knocker.knock(ctx, address, port, servingHolder(r, address))
+		floatingIP := address
+		if writer := r.Cluster.WriterPort(); writer.IsOnlyWay() { // address is that of a node
+			floatingIP = writer.Target.String()
+		}
+		err := w.knocker.knock(ctx, address, port, servingHolder(r, floatingIP))
 		if isLate = isLate || isTimeout(err); err != nil {
 			return state.Greeting{}, state.NoAnswer(address, port)
 		}
