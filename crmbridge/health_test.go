@@ -126,7 +126,7 @@ func TestChangeEndsTheWait(t *testing.T) {
 	}
 }
 
-// TestAgentCheckForFloatingIP sends the request of the example configuration for HAProxy.
+// TestAgentCheckForFloatingIP sends the request that the manual page shows for HAProxy.
 func TestAgentCheckForFloatingIP(t *testing.T) {
 	responder := newHealthResponder("db1", slog.New(slog.DiscardHandler))
 	responder.setAddresses([]netip.Addr{netip.MustParseAddr("192.168.205.70")})

@@ -47,16 +47,24 @@ func TestFullServerKeepsItsClients(t *testing.T) {
 	}
 }
 
-// TestNoClientBeforeAnAnswer: by default, HAProxy uses every server until a check has failed. Then a node without the
-// floating IP would get writes, and a server that is not promoted would get reads.
+// TestNoClientBeforeAnAnswer: by default, HAProxy uses every server until a check has failed. Then a server that is not
+// promoted would get reads.
 func TestNoClientBeforeAnAnswer(t *testing.T) {
 	t.Parallel()
 	silent := listen(t, 0, "")
 	dir := startHAProxy(t, listen(t, 0, "greeting"), silent, silent)
-	for _, port := range []string{"writes", "reads"} {
-		if n, err := connect(t, dir+"/"+port).Read(make([]byte, 1)); n > 0 || errors.Is(err, os.ErrDeadlineExceeded) {
-			t.Errorf("%s: HAProxy did not refuse the client: %d bytes, %v", port, n, err)
-		}
+	if n, err := connect(t, dir+"/reads").Read(make([]byte, 1)); n > 0 || errors.Is(err, os.ErrDeadlineExceeded) {
+		t.Errorf("HAProxy did not refuse the client: %d bytes, %v", n, err)
+	}
+}
+
+// TestWritesNeedNoCrmbridge: the writer port alone shows which node is the writer.
+func TestWritesNeedNoCrmbridge(t *testing.T) {
+	t.Parallel()
+	silent := listen(t, 0, "")
+	dir := startHAProxy(t, listen(t, 0, "greeting"), silent, silent)
+	if _, err := connect(t, dir+"/writes").Read(make([]byte, 1)); err != nil {
+		t.Errorf("HAProxy did not pass the greeting on: %v", err)
 	}
 }
 
@@ -99,9 +107,9 @@ func startHAProxy(t *testing.T, serverPort, healthPort, agentPort string) (dir s
 	if err != nil {
 		t.Fatal(err)
 	}
-	config := regexp.MustCompile(`192\.168\.205\.\d+:3306`).ReplaceAllString(string(example), "127.0.0.1:"+serverPort)
-	config = strings.NewReplacer("agent-port 9200", "agent-port "+agentPort, "agent-port 9201", "agent-port "+agentPort,
-		"check port 9200", "check port "+healthPort,
+	config := regexp.MustCompile(`192\.168\.205\.\d+:33[01]6`).ReplaceAllString(string(example), "127.0.0.1:"+serverPort)
+	config = strings.NewReplacer("agent-port 9201", "agent-port "+agentPort,
+		"disabled port 9200", "disabled port "+healthPort,
 		"bind 127.0.0.1:3306", "bind unix@"+dir+"/writes", "bind 127.0.0.1:3307", "bind unix@"+dir+"/reads").Replace(config)
 	if err := os.WriteFile(dir+"/haproxy.cfg", []byte(config), 0o600); err != nil {
 		t.Fatal(err)

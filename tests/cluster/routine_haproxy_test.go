@@ -21,7 +21,7 @@ import (
 func haproxyCases() []routineCase {
 	return []routineCase{
 		{name: "haproxy", expected: "HAProxy stops using a killed server at once, and readers of a drained node get no error", run: testHAProxy},
-		{name: "haproxy-writes", expected: "HAProxy sends writes only to the node with the floating IP", run: testHAProxyWrites},
+		{name: "haproxy-writes", expected: "HAProxy sends writes only to the holder, through the writer port", run: testHAProxyWrites},
 	}
 }
 
@@ -52,6 +52,16 @@ func (f *fixture) enableLoadBalancers(t *testing.T) {
 	}
 }
 
+// setWriterPort opens the writer port beside the floating IP, or closes it for "".
+func (f *fixture) setWriterPort(t *testing.T, value string) {
+	t.Helper()
+	const remove = "sed -i '/^WRITER_PORT=./d' " + settingsFile
+	for _, node := range lab.NodeNames() {
+		f.changeNode(t, node, "sed -i '/^WRITER_PORT=/d' "+settingsFile+"; echo WRITER_PORT="+value+" >>"+settingsFile, remove)
+	}
+	f.runWithTimeout(t, 2*defaultTimeout, "db1", "holdfast-cluster", "setup")
+}
+
 // testHAProxy runs Debian's HAProxy with the example configuration in front of the cluster. HAProxy
 // must stop using a killed server, and readers must get no error while a node is drained.
 func testHAProxy(t *testing.T, f *fixture) {
@@ -65,7 +75,7 @@ func testHAProxy(t *testing.T, f *fixture) {
 
 // testHAProxyWrites moves the floating IP in several ways. The writes of HAProxy must follow it.
 func testHAProxyWrites(t *testing.T, f *fixture) {
-	f.enableLoadBalancers(t)
+	f.setWriterPort(t, "3316")
 	f.moveFloatingIPToDB2(t)
 	log := startHAProxy(t, f)
 	f.checkWritesReach(t, "db2")
@@ -76,16 +86,14 @@ func testHAProxyWrites(t *testing.T, f *fixture) {
 
 	f.checkSlowStatement(t, "db2", "db3")
 
-	// Without crmbridge, db3 cannot report that it has lost the floating IP.
-	f.run(t, "db3", "systemctl", "stop", crmbridgeUnit)
+	// The rules of the port must come back after a reload of the firewall.
+	f.run(t, "db2", "nft", "delete", "table", "inet", "holdfast-writer")
 	f.moveFloatingIPTo(t, "db2")
-	f.checkWritesReach(t, "db2")
-	f.run(t, "db3", "systemctl", "start", crmbridgeUnit)
 	f.checkWritesReach(t, "db2")
 
 	f.checkPowerCut(t, log, "db2")
+	f.setWriterPort(t, "")
 	f.undoAllChanges(t)
-	f.purgeCrmbridge(t)
 }
 
 // moveFloatingIPToDB2 moves the floating IP to db2, unless it is there. db1 is HAProxy's first server, and runs the commands.
@@ -225,22 +233,22 @@ func waitLogLine(t *testing.T, log <-chan logLine, begin time.Time, text string)
 	}
 }
 
-// measureReactionToKill kills the server that gets the writes of HAProxy several times, and logs and
-// publishes after which time HAProxy stops using it. The agent check must be the reason.
+// measureReactionToKill kills the server of the holder several times, and logs and
+// publishes after which time HAProxy stops reading from it. The agent check must be the reason.
 func (f *fixture) measureReactionToKill(t *testing.T, log <-chan logLine) {
 	t.Helper()
 	var reactions []time.Duration
 	agentReports := 0
 	for range 7 {
 		holder, _ := f.holder(t)
-		f.checkWritesReach(t, holder)
+		f.waitOutputAt(t, "db1", haproxyReads, "SELECT 1", "1")
 		time.Sleep(2 * time.Second) // crmbridge holds an answer back only when it is a second old
 		killed := f.run(t, holder, "sh", "-ec", `pid=$(systemctl show --property=MainPID --value mariadb.service); date +%s%N; kill -KILL "$pid"`)
 		at, err := strconv.ParseInt(strings.TrimSpace(killed), 10, 64)
 		if err != nil {
 			t.Fatal(err)
 		}
-		down := waitLogLine(t, log, time.Unix(0, at), "Server writes/"+holder+" is DOWN")
+		down := waitLogLine(t, log, time.Unix(0, at), "Server reads/"+holder+" is DOWN")
 		if strings.Contains(down.text, "via agent") {
 			agentReports++
 		}
