@@ -198,9 +198,10 @@ bench-waits: deb build
 	$(BIN)/failover --waits --repeat $(if $(filter command line environment,$(origin REPEAT)),$(REPEAT),3) --faults "$(filter-out all,$(FAULTS))" --variants "$(VARIANTS)" $(if $(CONTINUE),--continue)
 
 .PHONY: lab-up lab-down lab-status lab-shell
-lab-up: deb build ## start a cluster of three nodes; SUITE=trixie for Debian 13
+lab-up: deb build ## start a cluster of three nodes; SUITE=trixie for Debian 13, ROUTED=1 for a subnet per node, with DELAY=1ms
 	@packaging/preflight lab
-	$(LABCTL) up --deb build/deb/holdfast-agents_*.deb --deb build/deb/holdfast-cluster_*.deb
+	$(LABCTL) up --deb build/deb/holdfast-agents_*.deb --deb build/deb/holdfast-cluster_*.deb \
+	  $(if $(ROUTED),--routed) $(if $(DELAY),--delay $(DELAY))
 	$(LABCTL) join
 lab-down: ## remove the nodes and their data
 	@[ ! -x $(LABCTL) ] || $(LABCTL) down

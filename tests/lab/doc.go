@@ -6,6 +6,8 @@
 // A second process of the same program, the lab daemon, runs the nodes: see package labd. So a
 // program that starts labs must call [BecomeDaemon] first. Package image builds the nodes' disks.
 //
+// With [Options.Routed], each node has a subnet of its own, and the clients have another one.
+//
 // A fourth node, [Spare], has no machine until a test calls [Lab.CreateMachine]. The same call
 // replaces the machine of any node by a new one with empty disks.
 //

@@ -41,7 +41,7 @@ func (l *Lab) CreateCluster(ctx context.Context, settings map[string]string, out
 // Configure changes the given settings in the settings file of holdfast-cluster on a node. The
 // other values stay. If there is no such file, it starts from the example in the package, which
 // must be installed. It also sets the password of the user hacluster, in the file and on the node:
-// the setting HACLUSTER_PASSWORD, or without it a fixed password.
+// the setting HACLUSTER_PASSWORD, or without it a fixed password. In a routed lab, ADDRESS is none unless it is given.
 func (l *Lab) Configure(ctx context.Context, node string, settings map[string]string) error {
 	ctx, cancel := context.WithTimeout(ctx, prepareTimeout)
 	defer cancel()
@@ -53,6 +53,9 @@ func (l *Lab) Configure(ctx context.Context, node string, settings map[string]st
 	// A new cluster needs a store or this value, which releases before 0.4 refuse.
 	if strings.Contains(file, "\nBACKUP_STORE=\n") && strings.Contains(file, "write none") {
 		all["BACKUP_STORE"] = "none"
+	}
+	if l.IsRouted() {
+		all["ADDRESS"] = "none"
 	}
 	maps.Copy(all, settings)
 	if err := l.writeFile(ctx, node, strings.NewReader(overrideSettings(file, all)), settingsFile); err != nil {

@@ -31,6 +31,16 @@ const (
 	PowerPassword = "switch"
 )
 
+// In a routed lab, each of these addresses is a subnet of its own, as in some clouds. So the addresses are the same in all
+// labs, but no frame passes from one node to another, or to a client.
+const (
+	routedNetwork = "192.168.205.0/24"
+	routedPrefix  = 32
+	routerAddress = "192.168.205.254"
+	// WriterPort leads to the server of a node while that node is the holder. A routed lab has no floating IP.
+	WriterPort = "3316"
+)
+
 // Names of files in the state directory.
 const (
 	daemonFile = "labd.json" // the daemonRecord of the running lab
@@ -81,6 +91,10 @@ type Options struct {
 	// copies of the nodes are booted.
 	Kept          string
 	DieWithParent bool // end the lab when this process ends, even by SIGKILL
+	// Routed puts a router between the nodes. Their cluster gets ADDRESS=none.
+	Routed bool
+	// Delay is the time that the router adds to a packet between two nodes, and to a round trip of a client.
+	Delay time.Duration
 }
 
 // Lab is a running lab.
@@ -89,6 +103,7 @@ type Lab struct {
 	pid      int // of the lab daemon, in the PID namespace of this process
 	progress io.Writer
 	control  *controlClient
+	router   *labd.RouterConfig // nil unless the lab is routed
 }
 
 // BecomeDaemon runs the lab daemon and then exits, if [Start] has started this process for that.
@@ -130,6 +145,9 @@ func Start(ctx context.Context, opts Options) (*Lab, error) {
 	if opts.CacheDir == "" {
 		opts.CacheDir = image.CacheDir
 	}
+	if opts.Delay < 0 || opts.Delay > 0 && !opts.Routed {
+		return nil, fmt.Errorf("the delay %v is not possible; give a positive delay, and only to a routed lab", opts.Delay)
+	}
 	opts.Suite = cmp.Or(opts.Suite, os.Getenv("SUITE"), image.DefaultSuite)
 	if err := errors.Join(image.CheckSuite(opts.Suite), CheckHost()); err != nil {
 		return nil, err
@@ -151,6 +169,9 @@ func Start(ctx context.Context, opts Options) (*Lab, error) {
 	hash, err := hashNodes(tree, opts.Debs)
 	if err != nil {
 		return nil, err
+	}
+	if opts.Routed { // the disks have the routes of the nodes
+		hash += "-routed"
 	}
 	kept, err := prepareDisks(ctx, state.Name(), opts.Kept, hash)
 	if err != nil {
@@ -191,6 +212,10 @@ func start(ctx context.Context, opts Options, state *os.File, tree, hash string)
 		ID: labID(state.Name()), State: state.Name(), Image: tree, DiskSize: opts.DiskSize, Memory: opts.Memory, DieWithParent: opts.DieWithParent,
 		Switch: labd.SwitchConfig{Address: Outside, Prefix: Prefix, Port: PowerPort, User: PowerUser, Password: PowerPassword},
 	}
+	if opts.Routed {
+		config.Switch.Prefix = routedPrefix
+		config.Router = &labd.RouterConfig{Address: routerAddress, Network: routedNetwork, Delay: opts.Delay}
+	}
 	for _, n := range Nodes() {
 		config.Nodes = append(config.Nodes, labd.NodeConfig(n))
 	}
@@ -199,9 +224,10 @@ func start(ctx context.Context, opts Options, state *os.File, tree, hash string)
 	if err != nil {
 		return nil, fmt.Errorf("start the lab: %w", err)
 	}
-	record, err := json.Marshal(daemonRecord{PID: process.PID(), NodesHash: hash})
+	record := daemonRecord{PID: process.PID(), NodesHash: hash, Router: config.Router}
+	content, err := json.Marshal(record)
 	if err == nil {
-		err = os.WriteFile(filepath.Join(state.Name(), daemonFile), record, 0o644)
+		err = os.WriteFile(filepath.Join(state.Name(), daemonFile), content, 0o644)
 	}
 	if err != nil {
 		err = errors.Join(fmt.Errorf("save the process ID of the lab daemon: %w", err), process.Kill())
@@ -209,13 +235,14 @@ func start(ctx context.Context, opts Options, state *os.File, tree, hash string)
 		return nil, err
 	}
 	fmt.Fprintf(opts.Progress, "power is on (%.1f s)\n", time.Since(started).Seconds())
-	return newLab(state.Name(), process.PID(), opts.Progress), nil
+	return newLab(state.Name(), record, opts.Progress), nil
 }
 
 // daemonRecord is the content of daemonFile and keptFile.
 type daemonRecord struct {
-	PID       int    `json:"pid"`
-	NodesHash string `json:"nodes_hash"` // see hashNodes
+	PID       int                `json:"pid"`
+	NodesHash string             `json:"nodes_hash"` // see hashNodes
+	Router    *labd.RouterConfig `json:"router,omitempty"`
 }
 
 // Open returns the lab that is running in a state directory, or ErrDown if there is none. A lab
@@ -241,7 +268,7 @@ func Open(state string) (*Lab, error) {
 	if err != nil {
 		return nil, fmt.Errorf("the lab in %s is still starting: %w", state, err)
 	}
-	return newLab(state, record.PID, io.Discard), nil
+	return newLab(state, record, io.Discard), nil
 }
 
 // readDaemonRecord reads the record of a lab daemon from a file. It does not check whether the
@@ -260,8 +287,8 @@ func readDaemonRecord(path string) (daemonRecord, error) {
 
 // newLab returns a Lab for the lab daemon that runs in a state directory. It does not connect to
 // it.
-func newLab(state string, pid int, progress io.Writer) *Lab {
-	return &Lab{state: state, pid: pid, progress: progress, control: newControlClient(state)}
+func newLab(state string, record daemonRecord, progress io.Writer) *Lab {
+	return &Lab{state: state, pid: record.PID, progress: progress, control: newControlClient(state), router: record.Router}
 }
 
 // State returns the state directory of the lab. The logs are in State()/logs.
@@ -269,6 +296,17 @@ func (l *Lab) State() string { return l.state }
 
 // PID returns the process ID of the lab daemon. When this process ends, the lab ends.
 func (l *Lab) PID() int { return l.pid }
+
+// IsRouted reports whether the lab was started with [Options.Routed].
+func (l *Lab) IsRouted() bool { return l.router != nil }
+
+// Delay returns the [Options.Delay] of the lab.
+func (l *Lab) Delay() time.Duration {
+	if l.router == nil {
+		return 0
+	}
+	return l.router.Delay
+}
 
 // labID returns an ID that is different for each state directory.
 func labID(state string) string {

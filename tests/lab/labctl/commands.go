@@ -8,6 +8,7 @@ import (
 	"io"
 	"slices"
 	"strings"
+	"time"
 
 	"holdfast/tests/lab"
 	"holdfast/tests/lab/image"
@@ -29,15 +30,17 @@ type command struct {
 // invocation is a parsed command line.
 type invocation struct {
 	command     command
-	state       string   // --state
-	output      string   // --output
-	suite       string   // --suite
-	debs        []string // --deb
-	replace     bool     // --replace
-	resume      bool     // --continue
-	keep        bool     // --keep
-	settings    []string // --set
-	time        bool     // --time
+	state       string        // --state
+	output      string        // --output
+	suite       string        // --suite
+	debs        []string      // --deb
+	replace     bool          // --replace
+	resume      bool          // --continue
+	routed      bool          // --routed
+	delay       time.Duration // --delay
+	keep        bool          // --keep
+	settings    []string      // --set
+	time        bool          // --time
 	args        []string
 	commandLine []string // the command line to run
 }
@@ -49,7 +52,8 @@ const anyNode = "NODE"
 func commands() []command {
 	return []command{
 		{"check", "", "check whether this machine can run a lab", nil, false, check},
-		{"up", "[--suite NAME] [--deb FILE]... [--replace] [--continue]", "boot the three nodes and install packages", nil, false, up},
+		{"up", "[--suite NAME] [--deb FILE]... [--replace] [--continue] [--routed [--delay TIME]]",
+			"boot the three nodes and install packages", nil, false, up},
 		{"join", "[--set NAME=VALUE]...", "create a cluster of the nodes with holdfast-cluster", nil, false, withLab(join)},
 		{"status", "[--output json]", "show power, cable and system state of the nodes", nil, false, withLab(showStatus)},
 		{"shell", "NODE", "open a root shell on a node", []string{anyNode}, false, withLab(shell)},
@@ -74,6 +78,8 @@ func usageText() string {
 		fmt.Fprintf(&b, "  %-37s %s\n", c.name+" "+c.synopsis, c.help)
 	}
 	b.WriteString("\n  --keep       keep the nodes' disks; up --continue boots these nodes again, if the packages are the same\n")
+	b.WriteString("  --routed     give each node a subnet of its own; join then creates a cluster with ADDRESS=none\n")
+	b.WriteString("  --delay TIME delay each packet between two nodes, for example by 1ms\n")
 	b.WriteString("  --time       print when the command took effect: at 2026-11-25T07:00:00.123456789Z\n")
 	fmt.Fprintf(&b, "  --suite NAME the nodes' Debian suite: %s (default $SUITE, or %s)\n", strings.Join(image.Suites(), " or "), image.DefaultSuite)
 	fmt.Fprintf(&b, "  --state DIR  directory for disks and logs of the lab (default %s)\n", defaultState)
@@ -131,6 +137,8 @@ func (inv *invocation) flags() *flag.FlagSet {
 		f.Func("deb", "", func(file string) error { inv.debs = append(inv.debs, file); return nil })
 		f.BoolVar(&inv.replace, "replace", false, "")
 		f.BoolVar(&inv.resume, "continue", false, "")
+		f.BoolVar(&inv.routed, "routed", false, "")
+		f.DurationVar(&inv.delay, "delay", 0, "")
 	case "down":
 		f.BoolVar(&inv.keep, "keep", false, "")
 	case "power", "cable", "freeze":

@@ -20,6 +20,7 @@ func TestParse(t *testing.T) {
 		{"up", invocation{state: defaultState, output: "table"}},
 		{"up --deb a.deb --deb b.deb --replace", invocation{state: defaultState, output: "table", debs: []string{"a.deb", "b.deb"}, replace: true}},
 		{"up --suite trixie", invocation{state: defaultState, output: "table", suite: "trixie"}},
+		{"up --routed --delay 1ms", invocation{state: defaultState, output: "table", routed: true, delay: time.Millisecond}},
 		{"--state /tmp/x down", invocation{state: "/tmp/x", output: "table"}},
 		{"status --output json", invocation{state: defaultState, output: "json"}},
 		{"power off db2", invocation{state: defaultState, output: "table", args: []string{"off", "db2"}}},
@@ -38,6 +39,7 @@ func TestParse(t *testing.T) {
 		}
 		same := got.state == tt.want.state && got.output == tt.want.output && got.replace == tt.want.replace && got.time == tt.want.time &&
 			got.suite == tt.want.suite && slices.Equal(got.debs, tt.want.debs) && slices.Equal(got.settings, tt.want.settings) &&
+			got.routed == tt.want.routed && got.delay == tt.want.delay &&
 			slices.Equal(got.args, tt.want.args) && slices.Equal(got.commandLine, tt.want.commandLine)
 		if !same {
 			t.Errorf("%s:\ngot  %+v\nwant %+v", tt.args, got, tt.want)

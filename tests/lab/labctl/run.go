@@ -35,7 +35,9 @@ func check(context.Context, invocation) error {
 
 // up runs "labctl up": it starts a lab and returns when all nodes have booted.
 func up(ctx context.Context, inv invocation) error {
-	options := lab.Options{State: inv.state, Suite: inv.suite, Debs: inv.debs, Replace: inv.replace, Progress: os.Stderr}
+	options := lab.Options{
+		State: inv.state, Suite: inv.suite, Debs: inv.debs, Replace: inv.replace, Routed: inv.routed, Delay: inv.delay, Progress: os.Stderr,
+	}
 	if inv.resume {
 		options.Kept = inv.state
 	}

@@ -29,6 +29,7 @@ type Config struct {
 	Nodes  []NodeConfig
 	Spare  []NodeConfig // nodes without a machine at the start of the lab
 	Switch SwitchConfig
+	Router *RouterConfig // nil if all nodes share one segment
 	// DiskSize is the size of a new data disk in bytes; 0 for defaultDiskSize.
 	DiskSize int64
 	// Memory is the limit of each node in bytes; 0 for defaultMemory.
@@ -50,6 +51,13 @@ type SwitchConfig struct {
 	Prefix         int    // of the lab's network
 	Port           int
 	User, Password string
+}
+
+// RouterConfig is the configuration of the router between the subnets of the nodes and that of the clients.
+type RouterConfig struct {
+	Address string        // IPv4, without prefix; the same in each subnet
+	Network string        // with prefix; it contains all subnets
+	Delay   time.Duration // of a packet between two nodes; between a node and a client, it is half as long
 }
 
 // Cable is whether a node's network cable is plugged in.

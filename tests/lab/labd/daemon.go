@@ -129,6 +129,9 @@ func newDaemon(ctx context.Context, config Config, state *os.Root) (d *daemon, e
 	if err := makeBridge(config.Switch); err != nil {
 		return nil, err
 	}
+	if err := makeRouter(config); err != nil {
+		return nil, err
+	}
 	powerLog, err := openLog(state, PowerLogFile)
 	if err != nil {
 		return nil, err

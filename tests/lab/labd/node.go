@@ -119,7 +119,8 @@ func (n *node) boot(ctx context.Context) error {
 		return err
 	}
 	cmd := exec.Command(nspawn[0], append(nspawn[1:], "--quiet", "--register=no", "--keep-unit", "--directory="+n.root, "--machine="+n.config.Name,
-		"--network-veth", "--network-bridge="+bridgeName, "--resolv-conf=off", "--console=read-only", "--kill-signal=SIGRTMIN+3",
+		"--network-veth", "--network-bridge="+n.lab.bridgeOf(n.config.Name), "--resolv-conf=off", "--console=read-only",
+		"--kill-signal=SIGRTMIN+3",
 		"--system-call-filter=adjtimex", // processes can read the state of the clock, as on a real machine, but not set the clock
 		"--bind="+n.disk.dataDirectory()+":/"+datadir, "--bind="+sharedSource+":"+SharedDirectory, "--boot")...)
 	cmd.Stdout, cmd.Stderr = n.console, n.console

@@ -28,6 +28,23 @@ IgnoreCarrierLoss=yes
 KeepConfiguration=yes
 `
 
+// routeSection follows networkFile in a routed lab. A subnet of one address has no room for the router.
+const routeSection = `
+[Route]
+Destination=%s
+Gateway=%s
+GatewayOnLink=yes
+`
+
+// networkSettings returns the configuration of systemd-networkd for a node.
+func networkSettings(nc NodeConfig, config Config) string {
+	settings := fmt.Sprintf(networkFile, nc.Address, config.Switch.Prefix)
+	if config.Router != nil {
+		settings += fmt.Sprintf(routeSection, config.Router.Network, config.Router.Address)
+	}
+	return settings
+}
+
 // provision writes the files that differ between nodes, before the first boot of a machine: names,
 // addresses, machine ID and Pacemaker's key. root is the root directory of the node. pcsd creates
 // its certificate at its first start.
@@ -47,7 +64,7 @@ func provision(root string, nc NodeConfig, config Config) error {
 		"etc/hostname":                         nc.Name + "\n",
 		"etc/hosts":                            hostsFile(config),
 		"etc/machine-id":                       hex.EncodeToString(machineID) + "\n",
-		"etc/systemd/network/10-host0.network": fmt.Sprintf(networkFile, nc.Address, config.Switch.Prefix),
+		"etc/systemd/network/10-host0.network": networkSettings(nc, config),
 		"etc/pacemaker/authkey":                string(key),
 	}
 	for name, content := range files {
