@@ -21,6 +21,8 @@ const (
 	PrintTime      = "date -u +'at %FT%T.%NZ'; "
 	continueServer = "kill -CONT $(pidof mariadbd) 2>/dev/null || true"
 	removeFirewall = "nft delete table inet holdfast_chaos 2>/dev/null || true"
+	// findFloatingIP sets $ip. Behind a proxy, {address} is a loopback address, which the node has too.
+	findFloatingIP = `ip={address}; case $ip in 127.*|::1|localhost) ip=$(crm_resource --resource {resource} --get-parameter ip);; esac; `
 	// findLinks sets $links to the addresses of the peers in all networks of Corosync. It must run before
 	// packets are dropped, because corosync-cfgtool lists only reachable nodes.
 	findLinks = `links=$(corosync-cfgtool -n | sed -n 's/.*->\([^)]*\)).*/\1/p'); `
@@ -175,8 +177,8 @@ func network() []Fault {
 			Inject:   cableFlaps(5, 400*time.Millisecond, 600*time.Millisecond), Undo: []Step{verbStep(Holder, CableIn)}},
 		{Name: "address-deleted", Description: "An administrator deletes the floating IP from its interface by mistake.",
 			Expected: "The agent adds the floating IP again at once." + noLoss,
-			Inject: []Step{scriptStep(Holder, `dev=$(ip -o address show to {address} | awk '{print $2; exit}'); `+
-				`prefix=$(ip -o address show to {address} | awk '{print $4; exit}'); `+PrintTime+`ip address delete "$prefix" dev "$dev"`)}},
+			Inject: []Step{scriptStep(Holder, findFloatingIP+`dev=$(ip -o address show to "$ip" | awk '{print $2; exit}'); `+
+				`prefix=$(ip -o address show to "$ip" | awk '{print $4; exit}'); `+PrintTime+`ip address delete "$prefix" dev "$dev"`)}},
 	}
 }
 

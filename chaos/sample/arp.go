@@ -45,6 +45,9 @@ func ListenARP(address string, nodes []mariadb.Node) (*ARP, error) {
 	if err != nil || !ip.Is4() {
 		return nil, fmt.Errorf("%s is not an IPv4 address, and ARP works only with IPv4 addresses", mariadb.Host(address))
 	}
+	if ip.IsLoopback() {
+		return nil, fmt.Errorf("%s is a loopback address, such as that of a proxy, and no node replies for it", ip)
+	}
 	ifi, local, err := findInterface(ip)
 	if err != nil {
 		return nil, err
