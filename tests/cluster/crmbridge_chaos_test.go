@@ -85,7 +85,11 @@ func (f *fixture) compareFaults(t *testing.T, c chaosDir, text *strings.Builder)
 // command. It returns the error of chaos.
 func (c chaosDir) injectFaults(t *testing.T, f *fixture, command string) error {
 	t.Helper()
-	command = "exec " + command + targetOptions + " --password-file password --target lab --labctl ./labctl --undo-file undo.json"
+	target := targetOptions
+	if f.IsRouted() { // no address leads to the writer, so a proxy with chaosAccountOption must run
+		target = " --address " + proxyAddress + nodeOptions
+	}
+	command = "exec " + command + target + " --password-file password --target lab --labctl ./labctl --undo-file undo.json"
 	out, err := c.command(t.Context(), f, command).CombinedOutput()
 	t.Logf("%s", out)
 	return err

@@ -28,7 +28,8 @@ const (
 	// because only this machine can reach the network of the lab.
 	chaosPassword = "lab-only"
 	// targetOptions are the options of chaos for the floating IP and the nodes of the lab.
-	targetOptions = " --address " + lab.FloatingIP + " --node db1=192.168.205.71 --node db2=192.168.205.72 --node db3=192.168.205.73"
+	targetOptions = " --address " + lab.FloatingIP + nodeOptions
+	nodeOptions   = " --node db1=192.168.205.71 --node db2=192.168.205.72 --node db3=192.168.205.73"
 )
 
 func TestMain(m *testing.M) {
@@ -51,6 +52,7 @@ type fixture struct {
 	singleFailures map[string]time.Duration
 	interruption   interruption // the longest that the running routine case has compared
 	mayDiffer      *atomic.Bool // the running routine case makes the nodes differ on purpose
+	innerAddress   string       // of the resource vip in a routed lab
 }
 
 // newFixture builds the programs for the tests, and finds the packages to install on the nodes. It
@@ -94,14 +96,8 @@ func startLab(t *testing.T) *fixture {
 func startLabWith(t *testing.T, suite string) *fixture {
 	t.Helper()
 	f := newFixture(t)
-	f.options.State, f.options.Suite = labDirectory(t), suite
-	if err := f.startNodes(t.Context()); err != nil {
-		t.Fatal(err)
-	}
-	f.endWithTest(t)
-	if err := f.createCluster(t.Context(), testWriter{t}); err != nil {
-		t.Fatal(err)
-	}
+	f.options.Suite = suite
+	f.createForTest(t)
 	return f
 }
 

@@ -90,6 +90,15 @@ func (f *fixture) createCluster(ctx context.Context, progress io.Writer) error {
 	return f.prepareCluster(ctx)
 }
 
+// createForTest boots new nodes and creates a cluster on them. The lab ends with the test.
+func (f *fixture) createForTest(t *testing.T) {
+	t.Helper()
+	f.options.State = labDirectory(t)
+	must(t, f.startNodes(t.Context()))
+	f.endWithTest(t)
+	must(t, f.createCluster(t.Context(), testWriter{t}))
+}
+
 // waitForCluster waits until all nodes are healthy and synced.
 func (f *fixture) waitForCluster(ctx context.Context) error {
 	if _, err := f.pollStatus(ctx, "db1", "the new cluster to be healthy", clusterStatus.healthy); err != nil {

@@ -43,14 +43,21 @@ func (f *fixture) createProxyAccount(t *testing.T) {
 // --listen. It returns when the proxy listens.
 func (f *fixture) startProxy(t *testing.T, listen string, options ...string) *os.Process {
 	t.Helper()
+	return f.startProxyInGroup(t, os.Getgid(), listen, options...)
+}
+
+// startProxyInGroup is startProxy with a group ID, by which the lab can block the packets of this proxy.
+func (f *fixture) startProxyInGroup(t *testing.T, group int, listen string, options ...string) *os.Process {
+	t.Helper()
 	f.createProxyAccount(t)
 	dir := t.TempDir()
 	must(t, exec.CommandContext(t.Context(), "dpkg-deb", "--extract", f.findPackage(t, "holdfast-proxy"), dir).Run())
 	must(t, os.WriteFile(dir+"/ca.pem", []byte(f.run(t, "db1", "holdfast-cluster", "authority")), 0o600))
 	must(t, os.WriteFile(dir+"/app.cnf", []byte(proxyAccount), 0o600))
-	cmd := f.Client(t.Context(), append([]string{dir + "/usr/bin/holdfast-proxy", "serve", "--cluster", lab.FloatingIP,
+	cmd := f.Client(t.Context(), append([]string{dir + "/usr/bin/holdfast-proxy", "serve", "--cluster", f.proxyCluster(),
 		"--listen", listen, "--ca", dir + "/ca.pem", "--account", dir + "/app.cnf"}, options...)...)
 	cmd.Stdout, cmd.Stderr, cmd.SysProcAttr = t.Output(), t.Output(), &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	cmd.SysProcAttr.Credential = &syscall.Credential{Gid: uint32(group), NoSetGroups: true}
 	must(t, cmd.Start())
 	t.Cleanup(func() { _ = cmd.Wait() }) // the context of the test has killed it
 	f.waitListening(t, listen)

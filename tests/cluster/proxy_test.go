@@ -127,9 +127,15 @@ func restartAllServers(t *testing.T, f *fixture) {
 // payments through the proxy. Each payment must be booked once. The clients may only get conflicts with each other, and
 // the answer of a server whose disk is full.
 func testProxyFaults(t *testing.T) {
-	faults := cmp.Or(os.Getenv("FAULTS"), strings.Join(fault.Names(fault.SingleFaults()), " "))
 	f := newRoutineFixture(t, 1)
 	f.startProxy(t, proxyAddress, "--metrics", proxyMetricsAddress)
+	f.checkFaultsBehindProxy(t)
+}
+
+// checkFaultsBehindProxy is testProxyFaults for a running proxy with metrics.
+func (f *fixture) checkFaultsBehindProxy(t *testing.T) {
+	t.Helper()
+	faults := cmp.Or(os.Getenv("FAULTS"), strings.Join(fault.Names(fault.SingleFaults()), " "))
 	alone, rivals := f.startPayments(t, "golang", 1), f.startPayments(t, "golang", 2)
 	chaos := newChaosDir(t, f)
 	for name := range strings.FieldsSeq(faults) {

@@ -32,7 +32,7 @@ const longSuspectTimeout = "1500"
 //   - ONLY has the names of the tests to run. Without it, TIER=long runs those of make test-all, and otherwise
 //     those of make test, which end with the first batch that fails.
 //   - CLUSTERS is the number of clusters that run routine cases in parallel.
-//   - LAB is the state directory of a running lab for the routine cases.
+//   - LAB is the state directory of a running lab for the routine cases, or of a routed one for routed and routed-faults.
 //   - STATE_TIMEOUT is the time for a routine case to reach a state, for example 30s to test an agent that is
 //     known to fail.
 //   - With PUBLISH, the tests that measure something write the result into the documentation.

@@ -53,9 +53,13 @@ func (f *fixture) readyNodes(ctx context.Context, ip floating) []string {
 	return slices.DeleteFunc(lab.NodeNames(), func(n string) bool { return !strings.Contains(out, `host="`+n+`" value="1"`) })
 }
 
-// addressState returns "started", "leased" or "" for the address on a node.
+// addressState returns "started", "leased" or "" for the address on a node. In a routed lab, vip stands for the inner address.
 func (f *fixture) addressState(ctx context.Context, node string, ip floating) (string, error) {
-	out, err := f.Exec(ctx, node, "ip", "-o", "address", "show", "dev", "host0", "to", ip.address)
+	selector := []string{"dev", "host0", "to", ip.address}
+	if ip == vip && f.IsRouted() {
+		selector = []string{"to", f.innerAddress}
+	}
+	out, err := f.Exec(ctx, node, append([]string{"ip", "-o", "address", "show"}, selector...)...)
 	switch {
 	case err != nil || strings.TrimSpace(out) == "":
 		return "", err
