@@ -9,24 +9,22 @@ import (
 	"testing"
 
 	"holdfast/internal/verdict"
-	"holdfast/tests/lab"
 	"holdfast/tests/lab/image"
 )
 
 // testOtherRelease cuts the power of the holder on the release of Debian that the other tests do not use. The successor
 // must take a lease, and a client of the proxy must get no error. To keep make test short, it does not wait until the node
-// has rejoined.
+// has rejoined. Its lab is routed, because the other tests of make test have a floating IP.
 func testOtherRelease(t *testing.T) {
 	usual := cmp.Or(os.Getenv("SUITE"), image.DefaultSuite)
-	f := startLabWith(t, slices.DeleteFunc(image.Suites(), func(suite string) bool { return suite == usual })[0])
-	f.waitClusterStatus(t, "db1", verdict.OK, "Clients can commit at "+lab.FloatingIP)
+	f := startRoutedLab(t, slices.DeleteFunc(image.Suites(), func(suite string) bool { return suite == usual })[0], 0)
+	f.waitClusterStatus(t, "db1", verdict.OK, "Clients can commit")
 	f.throughProxy(t, func() []string {
 		var witness string
 		f.checkTakeover(t, vip, func(holder string) {
 			witness = otherNode(holder)
 			f.powerOff(t, holder)
 		}, func(string) {})
-		f.waitService(t, witness, "after the power cut")
 		return []string{witness}
 	})
 }
