@@ -16,8 +16,9 @@ import (
 
 // build is the long part of a job on this node.
 type build struct {
-	job        schemachange.Job
-	isOnHolder bool
+	job         schemachange.Job
+	isOnHolder  bool
+	isSuccessor func() bool
 
 	cancel  context.CancelFunc
 	percent atomic.Int64 // -1 until the first report
@@ -70,6 +71,9 @@ const buildMark = "/* a job of Holdfast */"
 // alterTable runs the statement of the job on this node only. Appliers would kill a statement outside of Galera, so a node without
 // the floating IP stops applying meanwhile. On the holder, that would stop the clients.
 func (b *build) alterTable(ctx context.Context, server Server) error {
+	if err := b.awaitOtherSuccessor(ctx); err != nil {
+		return err
+	}
 	// The statement ends by KILL, and not with its connection, so that the server is known to be idle afterwards.
 	lasting := context.WithoutCancel(ctx)
 	return server.withSession(lasting, func(conn *mariadb.Conn) error {
@@ -94,6 +98,19 @@ func (b *build) alterTable(ctx context.Context, server Server) error {
 			return b.watch(ctx, control, rows[0][0], result)
 		})
 	})
+}
+
+// awaitOtherSuccessor follows the desync of the server, after which the nodes prefer another successor. A successor that applies
+// nothing could not take over, and clients would wait for Pacemaker.
+func (b *build) awaitOtherSuccessor(ctx context.Context) error {
+	// The node that has built before counts as good again after 30 s. If none is chosen then, a constraint forbids it.
+	const longestWait = 45 * time.Second
+	for began := time.Now(); b.isSuccessor() && time.Since(began) < longestWait; {
+		if err := pause(ctx); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // lockPatience is how long a build may wait for the transactions that use its table. All later ones wait behind it, as on a single

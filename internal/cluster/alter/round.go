@@ -10,11 +10,12 @@ import (
 
 // Round is the cluster in one second.
 type Round struct {
-	Time    time.Time
-	Count   int               // of all nodes; 0 if the state of the cluster is unknown
-	Holder  string            // of the floating IP for writing
-	Members map[string]Member // the nodes whose servers are in the primary component
-	HasJobs bool              // the table of this node has rows
+	Time      time.Time
+	Count     int               // of all nodes; 0 if the state of the cluster is unknown
+	Holder    string            // of the floating IP for writing
+	Successor string            // it takes the floating IP over at once if the holder fails; or ""
+	Members   map[string]Member // the nodes whose servers are in the primary component
+	HasJobs   bool              // the table of this node has rows
 }
 
 // Member is a node whose server is in the primary component.

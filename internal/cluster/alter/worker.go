@@ -77,7 +77,7 @@ func (w *worker) step(ctx context.Context, r Round) error {
 		if err := w.inspect(limited, conn, j, own); err != nil || !w.isDue(j, own) {
 			return err
 		}
-		b := &build{job: j, isOnHolder: isHolder}
+		b := &build{job: j, isOnHolder: isHolder, isSuccessor: func() bool { return w.lastRound().Successor == w.Name }}
 		if err := w.settings.apply(limited, conn, w.wantedSettings(b, own)); err != nil {
 			return err
 		}

@@ -45,7 +45,7 @@ func newAlterRound(r status.Reading, v verdict.Verdict) alter.Round {
 	}
 	for _, ip := range v.FloatingIPs {
 		if round.Holder == "" && !strings.HasPrefix(ip.Resource, pacemaker.ReaderPrefix) {
-			round.Holder = ip.Holder
+			round.Holder, round.Successor = ip.Holder, ip.Successor
 		}
 	}
 	for _, n := range v.Nodes {
