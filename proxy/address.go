@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/netip"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -15,13 +16,18 @@ import (
 	"holdfast/internal/cli"
 )
 
+const (
+	serverPort = "3306"
+	writerPort = "3316" // only the holder accepts there
+)
+
 // splitAddress accepts HOST, HOST:PORT and :PORT, and an IPv6 address with or without brackets.
-func splitAddress(address string) (host, port string, ok bool) {
+func splitAddress(address, defaultPort string) (host, port string, ok bool) {
 	if ip, err := netip.ParseAddr(strings.Trim(address, "[]")); err == nil {
-		return ip.String(), "3306", true
+		return ip.String(), defaultPort, true
 	}
 	if !strings.Contains(address, ":") {
-		address += ":3306"
+		address += ":" + defaultPort
 	}
 	host, port, err := net.SplitHostPort(address)
 	if err == nil {
@@ -30,12 +36,26 @@ func splitAddress(address string) (host, port string, ok bool) {
 	return host, port, err == nil && !strings.ContainsAny(host, "/,@ ")
 }
 
-func clusterAddress(option string) (string, error) {
-	host, port, ok := splitAddress(option)
-	if !ok || host == "" {
-		return "", cli.Usagef("--cluster %s is no address; give the floating IP, such as 192.0.2.10 or 192.0.2.10:3306", option)
+// clusterAddresses returns the floating IP, or the writer ports of several nodes.
+func clusterAddresses(option string) ([]string, error) {
+	defaultPort := serverPort
+	if strings.Contains(option, ",") {
+		defaultPort = writerPort
 	}
-	return net.JoinHostPort(host, port), nil
+	var addresses []string
+	for item := range strings.SplitSeq(option, ",") {
+		host, port, ok := splitAddress(strings.TrimSpace(item), defaultPort)
+		if !ok || host == "" {
+			return nil, cli.Usagef("--cluster %s is no address; give the floating IP, such as 192.0.2.10 or 192.0.2.10:3306, "+
+				"or the nodes, such as db1,db2,db3", option)
+		}
+		address := net.JoinHostPort(host, port)
+		if slices.Contains(addresses, address) {
+			return nil, cli.Usagef("--cluster names %s twice; give each node once", address)
+		}
+		addresses = append(addresses, address)
+	}
+	return addresses, nil
 }
 
 // listen opens the address or socket of an option.
@@ -46,7 +66,7 @@ func listen(ctx context.Context, option, address string) (net.Listener, error) {
 	if _, err := strconv.Atoi(address); err == nil {
 		address = ":" + address
 	}
-	host, port, ok := splitAddress(address)
+	host, port, ok := splitAddress(address, serverPort)
 	if !ok {
 		return nil, cli.Usagef("%s %s is no address; give one such as 127.0.0.1:3306, or the path of a socket", option, address)
 	}

@@ -4,7 +4,7 @@
 //
 //	session      serves one client, and restores its state, transaction and command on a new connection
 //	statement    classifies the text of a statement
-//	cluster      logs in at the floating IP, and notices a failover
+//	cluster      finds the writer, logs in there, and notices a failover
 //	wire         reads and writes packets
 //	credentials  follows the files with accounts and authorities
 //	metrics      counts

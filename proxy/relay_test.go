@@ -26,6 +26,7 @@ type relay struct {
 	isAway      atomic.Bool                       // all connections are silent
 	logins      atomic.Int32
 	signalReads atomic.Int32
+	rewrite     atomic.Pointer[func(command []byte) []byte] // for all connections; nil loses the command
 
 	mu    sync.Mutex
 	hook  func(l *link, toServer bool, chunk []byte) []byte
@@ -56,16 +57,18 @@ func startRelay(t *testing.T, server *testServer) *relay {
 		listener.Close()
 		r.cutIf(func(*link) bool { return true })
 	})
-	go func() {
-		for {
-			socket, err := listener.Accept()
-			if err != nil {
-				return
-			}
-			go r.serve(socket)
-		}
-	}()
+	go r.accept(listener)
 	return r
+}
+
+func (r *relay) accept(listener net.Listener) {
+	for {
+		socket, err := listener.Accept()
+		if err != nil {
+			return
+		}
+		go r.serve(socket)
+	}
 }
 
 // setHook sets a function that gets each chunk of the sessions, and returns the chunk to pass on, or nil.
@@ -189,6 +192,11 @@ func (r *relay) pass(l *link, toServer bool) bool {
 		}
 		r.signalReads.Add(1)
 		chunk = bytes.Replace(chunk, variable, []byte("'"+signal+"'"), 1)
+	}
+	if rewrite := r.rewrite.Load(); rewrite != nil && toServer {
+		if chunk = (*rewrite)(chunk); chunk == nil {
+			return true
+		}
 	}
 	r.mu.Lock()
 	hook := r.hook

@@ -28,11 +28,15 @@ type serveOptions struct {
 func serveCommand() *cobra.Command {
 	o := serveOptions{output: "text", schema: session.SchemaOptions{AdmissionTime: 15 * time.Second}}
 	c := &cobra.Command{
-		Use:   "serve --cluster HOST[:PORT] --ca FILE --account FILE... [OPTION...]",
+		Use:   "serve --cluster HOST[:PORT][,...] --ca FILE --account FILE... [OPTION...]",
 		Short: "accept clients, and keep their sessions through failovers",
-		Long: `Accepts clients, and gives each a connection to the floating IP. After a
+		Long: `Accepts clients, and gives each a connection to the writer. After a
 failover, it restores the session, replays its open transaction, and finds out
 whether an interrupted commit has happened. The client sees a pause.
+
+--cluster is the floating IP. In a cluster without one, it is a list of the
+nodes. The proxy then finds the writer by itself, and also the nodes that are
+added later.
 
 If a replay gives another answer, the client gets error 1213, as for a deadlock.
 So does a transaction of more than 16 MiB of statements. A session that cannot
@@ -43,7 +47,8 @@ On a large table, a new index that is not unique and OPTIMIZE TABLE run on one
 node after another, so that the writes go on. The client waits for that.
 
 Changed files are read again within a second. No session ends for that.`,
-		Example: "  holdfast-proxy serve --cluster 192.0.2.10 --ca ca.pem --account app.cnf",
+		Example: "  holdfast-proxy serve --cluster 192.0.2.10 --ca ca.pem --account app.cnf\n" +
+			"  holdfast-proxy serve --cluster db1,db2,db3 --ca ca.pem --account app.cnf",
 		RunE: func(c *cobra.Command, _ []string) error {
 			var handler slog.Handler = slog.NewTextHandler(c.ErrOrStderr(), nil)
 			if o.output == "json" {
@@ -53,7 +58,8 @@ Changed files are read again within a second. No session ends for that.`,
 		},
 	}
 	flags := c.Flags()
-	flags.StringVar(&o.cluster, "cluster", "", "The floating IP or its name, as `HOST[:PORT]`.")
+	flags.StringVar(&o.cluster, "cluster", "",
+		"The floating IP or its name, as `HOST[:PORT]`; or several nodes, with commas. The default port is 3306, and 3316 for several.")
 	flags.StringVar(&o.listen, "listen", "127.0.0.1:3306", "Where clients connect: `ADDRESS|PATH`. A port alone means loopback. The path of a socket has a slash.")
 	flags.StringVar(&o.authority, "ca", "", "The `FILE` with the output of holdfast-cluster authority.")
 	flags.StringArrayVar(&o.accounts, "account", nil,
@@ -71,7 +77,7 @@ Changed files are read again within a second. No session ends for that.`,
 func (o serveOptions) check() error {
 	switch {
 	case o.cluster == "":
-		return cli.Usagef("--cluster is missing; give the floating IP")
+		return cli.Usagef("--cluster is missing; give the floating IP, or the nodes with commas")
 	case o.authority == "":
 		return cli.Usagef("--ca is missing; give a file with the output of holdfast-cluster authority")
 	case len(o.accounts) == 0:
@@ -88,7 +94,7 @@ func (o serveOptions) serve(ctx context.Context, log *slog.Logger) error {
 	if err := o.check(); err != nil {
 		return err
 	}
-	address, err := clusterAddress(o.cluster)
+	addresses, err := clusterAddresses(o.cluster)
 	if err != nil {
 		return err
 	}
@@ -102,7 +108,9 @@ func (o serveOptions) serve(ctx context.Context, log *slog.Logger) error {
 	}
 	defer listener.Close()
 	numbers := &metrics.Metrics{HasFileProblems: files.HasProblems}
-	nodes, err := cluster.New(cluster.Config{Address: address, Credentials: files, GiveUpAfter: o.giveUpAfter, Log: log, Metrics: numbers})
+	nodes, err := cluster.New(cluster.Config{
+		Addresses: addresses, Credentials: files, GiveUpAfter: o.giveUpAfter, Log: log, Metrics: numbers,
+	})
 	if err != nil {
 		return err
 	}
@@ -127,7 +135,7 @@ func (o serveOptions) serve(ctx context.Context, log *slog.Logger) error {
 		return err
 	}
 	go files.Follow(ctx, log)
-	log.Info("accepting clients", "address", listener.Addr(), "cluster", address)
+	log.Info("accepting clients", "address", listener.Addr(), "cluster", nodes.Address())
 	_, _ = daemon.SdNotify(false, daemon.SdNotifyReady) // fails without systemd
 	proxy.Serve(ctx, listener)
 	return nil

@@ -125,7 +125,7 @@ func TestTheStartIsRefusedWithARemedy(t *testing.T) {
 		{"no file", func(f *fixture) { os.Remove(f.dir + "/ca.pem") }, nil, 2, "no such file"},
 		{"no cluster", func(f *fixture) { f.isAway.Store(true) }, []string{"--give-up-after", time.Second.String()}, 1, "no node answers"},
 		{"a file at the socket's path", func(f *fixture) { f.writeFile("socket", "data") }, nil, 1, "unused path"},
-		{"a list of nodes", func(*fixture) {}, []string{"--cluster", "db1,db2"}, 2, "give the floating IP"},
+		{"a list with a gap", func(*fixture) {}, []string{"--cluster", "127.0.0.1,"}, 2, "give the floating IP"},
 	} {
 		t.Run(test.name, func(t *testing.T) { // not parallel: one changes the server
 			f := newFixture(t)

@@ -32,7 +32,7 @@ type origin struct {
 	loggedInAt time.Time
 }
 
-// evidence is what the proxy has seen of the floating IP.
+// evidence is what the proxy has seen of the writer.
 type evidence struct {
 	node      string
 	signal    movesignal.Signal
@@ -82,9 +82,14 @@ type observation struct {
 	isOutside   bool // of the primary component
 	connections int
 	conflicts   Conflicts
+
+	members        string        // their addresses
+	isOperational  bool          // no change of the members has begun
+	weight         int64         // of the primary component; 0 outside of it
+	suspectTimeout time.Duration // only from readContact
 }
 
-// note records an observation of the node that has the floating IP. last is the one before it on that node, or zero.
+// note records an observation of the writer. last is the one before it on that node, or zero.
 func (e *evidence) note(last, o observation, now time.Time) {
 	if last.started != 0 && o.started != 0 && o.started != last.started {
 		e.startedBy = now.Add(min(0, time.Second-o.uptime)) // the uptime has whole seconds

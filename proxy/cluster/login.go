@@ -36,6 +36,8 @@ const (
 	// ExtendedCapabilities are MariaDB's own capabilities that can be offered to a client.
 	ExtendedCapabilities = wire.BulkOperations | wire.ExtendedMetadata
 
+	utf8mb4 = 45
+
 	// ownAuthority is the name of the authority that Holdfast creates. It signs nothing but the nodes of one cluster.
 	ownAuthority = "Galera cluster"
 )
@@ -54,8 +56,8 @@ const originQuery = "SET STATEMENT wsrep_sync_wait=0 FOR SELECT " +
 	"CAST(@@" + movesignal.Variable + " AS BINARY) LIMIT 1"
 
 // logIn logs in on an open socket, and reads its origin. The connection keeps the deadline. After an error, it is closed.
-func (c *Cluster) logIn(socket net.Conn, login wire.Login, password string, deadline time.Time) (*Server, error) {
-	s := &Server{cluster: c, key: c.lastKey.Add(1), socket: wire.Fast(socket), isDecided: make(chan struct{})}
+func (c *Cluster) logIn(t *target, socket net.Conn, login wire.Login, password string, deadline time.Time) (*Server, error) {
+	s := &Server{cluster: c, target: t, key: c.lastKey.Add(1), socket: wire.Fast(socket), isDecided: make(chan struct{})}
 	s.Conn = wire.NewConn(s.socket)
 	_ = socket.SetDeadline(deadline) // an error also fails the read
 	err := s.shakeHands(login, password)
@@ -86,10 +88,10 @@ func (s *Server) shakeHands(login wire.Login, password string) error {
 		return err
 	}
 	if s.Greeting, err = wire.ParseGreeting(packet); err != nil {
-		return fmt.Errorf("%w: %s is no MariaDB server; check --cluster", ErrUntrusted, s.cluster.Address)
+		return fmt.Errorf("%w: %s is no MariaDB server; check --cluster", ErrUntrusted, s.target.address)
 	}
 	if s.Greeting.Capabilities&ownCapabilities != ownCapabilities {
-		return fmt.Errorf("%w: the server at %s offers no TLS; run holdfast-cluster migrate on a node", ErrUntrusted, s.cluster.Address)
+		return fmt.Errorf("%w: the server at %s offers no TLS; run holdfast-cluster migrate on a node", ErrUntrusted, s.target.address)
 	}
 	login.Capabilities = login.Capabilities&clientCapabilities | ownCapabilities
 	if login.Database != "" {
@@ -103,7 +105,10 @@ func (s *Server) shakeHands(login wire.Login, password string) error {
 		return err
 	}
 	// VerifyConnection replaces the usual check.
-	s.Conn.Conn = tls.Client(s.socket, &tls.Config{InsecureSkipVerify: true, VerifyConnection: s.cluster.verify, DynamicRecordSizingDisabled: true}) //nolint:gosec // see above
+	s.Conn.Conn = tls.Client(s.socket, &tls.Config{
+		InsecureSkipVerify: true, //nolint:gosec // see above
+		VerifyConnection:   s.verify, DynamicRecordSizingDisabled: true,
+	})
 	return s.authenticate(packet, password)
 }
 
@@ -135,7 +140,7 @@ func (s *Server) readLoginPacket() ([]byte, error) {
 	packet, err := s.ReadChunk(wire.MaxLogin)
 	switch {
 	case errors.Is(err, wire.ErrTooLarge), err == nil && len(packet) == 0:
-		return nil, fmt.Errorf("%w: %s is no MariaDB server; check --cluster", ErrUntrusted, s.cluster.Address)
+		return nil, fmt.Errorf("%w: %s is no MariaDB server; check --cluster", ErrUntrusted, s.target.address)
 	case wire.IsError(packet):
 		return nil, wire.ParseError(packet)
 	}
@@ -158,21 +163,23 @@ func (s *Server) provePassword(request []byte, password string) ([]byte, error) 
 
 // verify checks the certificate of a server. If another authority than the cluster's own has signed it, it must also
 // have the host of the address: that authority signs the certificates of other machines too.
-func (c *Cluster) verify(state tls.ConnectionState) error {
+func (s *Server) verify(state tls.ConnectionState) error {
+	c, host := s.cluster, s.target.host
 	leaf, intermediates := state.PeerCertificates[0], x509.NewCertPool()
 	for _, certificate := range state.PeerCertificates[1:] {
 		intermediates.AddCert(certificate)
 	}
 	chains, err := leaf.Verify(x509.VerifyOptions{Roots: c.Credentials.Authorities(), Intermediates: intermediates})
 	if err != nil {
-		return fmt.Errorf("%w: verify the certificate of %s: %w; give --ca the output of holdfast-cluster authority", ErrUntrusted, c.Address, err)
+		return fmt.Errorf("%w: verify the certificate of %s: %w; give --ca the output of holdfast-cluster authority", ErrUntrusted,
+			s.target.address, err)
 	}
 	if chain := chains[0]; chain[len(chain)-1].Subject.CommonName == ownAuthority {
 		return nil
 	}
-	host, _, _ := net.SplitHostPort(c.Address)
 	if err := leaf.VerifyHostname(host); err != nil {
-		return fmt.Errorf("%w: verify the certificate of %s: %w; give --cluster a name of the certificate", ErrUntrusted, c.Address, err)
+		return fmt.Errorf("%w: verify the certificate of %s: %w; give --cluster a name of the certificate", ErrUntrusted,
+			s.target.address, err)
 	}
 	return nil
 }
@@ -210,19 +217,27 @@ func (c *Cluster) Dial(ctx context.Context, login wire.Login, password string) (
 	return c.dial(ctx, login, password)
 }
 
-// dial makes one attempt to log in. It ends when ctx ends, or when the watcher finds another node at the address.
+// dial makes one attempt to log in. It ends when ctx ends, or when the watcher finds another writer.
 // The connection keeps the deadline of ctx.
 func (c *Cluster) dial(ctx context.Context, login wire.Login, password string) (*Server, error) {
+	tenure, logins := c.currentTenure()
+	return c.dialInTurn(ctx, tenure, logins, login, password)
+}
+
+func (c *Cluster) dialInTurn(ctx, tenure context.Context, logins turns, login wire.Login, password string) (*Server, error) {
+	writer := c.currentWriter()
+	if writer == nil {
+		return nil, errNoWriter
+	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	tenure, logins := c.currentTenure()
 	defer context.AfterFunc(tenure, cancel)()
 	endTurn, err := logins.await(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("wait for other logins: %w", err)
 	}
 	began := time.Now()
-	socket, err := dialer().DialContext(ctx, "tcp", c.Address)
+	socket, err := dialer().DialContext(ctx, "tcp", writer.address)
 	if err != nil {
 		return nil, err
 	}
@@ -231,7 +246,7 @@ func (c *Cluster) dial(ctx context.Context, login wire.Login, password string) (
 	deadline, _ := ctx.Deadline()
 	var s *Server
 	var handshake sync.WaitGroup // TLS needs a large stack, which the goroutine of an idle session would keep
-	handshake.Go(func() { s, err = c.logIn(socket, login, password, deadline) })
+	handshake.Go(func() { s, err = c.logIn(writer, socket, login, password, deadline) })
 	handshake.Wait()
 	if isOpen := stop(); !isOpen {
 		return nil, fmt.Errorf("log in: %w", os.ErrDeadlineExceeded)

@@ -11,6 +11,7 @@ import (
 const statusQuery = "SET STATEMENT wsrep_sync_wait=0 FOR SELECT LOWER(variable_name), variable_value, UNIX_TIMESTAMP(), @@wsrep_on " +
 	"FROM information_schema.global_status " +
 	"WHERE variable_name IN ('uptime','threads_connected','wsrep_ready','wsrep_cluster_conf_id','innodb_deadlocks'," +
+	"'wsrep_incoming_addresses','wsrep_evs_state','wsrep_cluster_weight'," +
 	"'wsrep_last_committed','wsrep_local_bf_aborts','wsrep_local_cert_failures') OR variable_name NOT LIKE '%temporary%' AND " +
 	"LEFT(variable_name, 8) IN ('com_alte','com_anal','com_crea','com_drop','com_opti','com_rena','com_repa','com_trun') LIMIT 200"
 
@@ -99,8 +100,12 @@ func (w *watcher) observe(s *Server) error {
 			w.observed, w.observedNode, w.observedAt = o, s.Node, began
 			w.membership.Store(&o.membership)
 			w.conflicts.Store(&o.conflicts)
+			w.lease.counted = ddlCount{definitions: o.conflicts.Definitions, at: time.Now()}
 		}
 	})
+	if w.HasList() && !o.isOutside {
+		w.directory.noteMembers(o.members, s.target, began)
+	}
 	return nil
 }
 
@@ -121,6 +126,12 @@ func parseStatus(rows [][]string) observation {
 			o.isOutside = row[3] == "1" && !strings.EqualFold(row[1], "ON")
 		case "wsrep_cluster_conf_id":
 			o.membership = row[1]
+		case "wsrep_incoming_addresses":
+			o.members = row[1]
+		case "wsrep_evs_state":
+			o.isOperational = row[1] == "OPERATIONAL"
+		case "wsrep_cluster_weight":
+			o.weight = number
 		case "wsrep_last_committed":
 			o.conflicts.lastCommitted = number
 		case "innodb_deadlocks":

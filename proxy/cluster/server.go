@@ -20,6 +20,7 @@ type Server struct {
 	TransactionState, Characteristics string
 
 	cluster   *Cluster
+	target    *target
 	key       int32
 	socket    net.Conn
 	salt      []byte // the last challenge of mysql_native_password

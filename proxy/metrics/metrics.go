@@ -60,13 +60,13 @@ func (m *Metrics) ServeHTTP(w http.ResponseWriter, _ *http.Request) {
 	gauge := func(name, help string, value any) { printMetric(w, name, "gauge", help, value) }
 	counter := func(name, help string, value any) { printMetric(w, name, "counter", help, value) }
 	number := map[bool]int{true: 1}
-	gauge("cluster_up", "Whether a node answers at the floating IP.", number[m.IsClusterUp.Load()])
+	gauge("cluster_up", "Whether the writer answers.", number[m.IsClusterUp.Load()])
 	gauge("files_ok", "Whether the files of --ca and --account could be read again.", number[!m.HasFileProblems()])
 	gauge("sessions", "Clients that are logged in.", m.Sessions.Load())
 	printSeries(w, "pinned_sessions", "gauge", "reason", "Sessions with a state that a failover cannot restore.", m.Pinned())
 	counter("reused_connections_total", "Clients that got a connection which another client had just left.", m.Reused.Load())
 	counter("refused_for_memory_total", "Statements and logins that the proxy refused for lack of memory.", m.RefusedForMemory.Load())
-	counter("failovers_total", "Times that another node answered at the floating IP.", m.Failovers.Load())
+	counter("failovers_total", "Times that another node became the writer.", m.Failovers.Load())
 	counter("refused_logins_total", "Logins with an unknown user or a wrong password.", m.RefusedLogins.Load())
 	counter("unmarked_writes_total", "Writes for which the server refused the mark. A failover would end their session.", m.Unmarked.Load())
 	counter("reconnects_total", "Sessions that went on with a new connection.", m.Reconnects.Load())

@@ -75,6 +75,11 @@ func (s *Session) getReady(r *request) error {
 	if s.server.IsLost() {
 		return net.ErrClosed
 	}
+	if err := s.server.AwaitLease(s.ctx, r.began); errors.Is(err, cluster.ErrUnproven) {
+		return &endError{reason: clusterAway, cause: err}
+	} else if err != nil {
+		return err
+	}
 	if !s.isRestored {
 		if err := s.restore(r); err != nil {
 			return err

@@ -95,7 +95,16 @@ func NewProxy(nodes *cluster.Cluster, memory int64, schema SchemaOptions) (*Prox
 // Check logs in with each account, and makes sure that the cluster has the procedures. One account that can log in is enough.
 // It returns nil if ctx ends.
 func (p *Proxy) Check(ctx context.Context) error {
-	waiting := time.AfterFunc(2*time.Second, func() { p.Log.Warn("waiting for the cluster", "address", p.Address, "limit", p.GiveUpAfter) })
+	if p.HasList() { // only the watcher finds the writer
+		search, stop := context.WithCancel(ctx)
+		var watcher sync.WaitGroup
+		watcher.Go(func() { p.Watch(search) })
+		defer watcher.Wait()
+		defer stop()
+	}
+	waiting := time.AfterFunc(2*time.Second, func() {
+		p.Log.Warn("waiting for the cluster", "address", p.Address(), "limit", p.GiveUpAfter)
+	})
 	defer waiting.Stop()
 	accounts := p.Credentials.Accounts()
 	var refusals []error
@@ -106,7 +115,7 @@ func (p *Proxy) Check(ctx context.Context) error {
 		case ctx.Err() != nil:
 			return nil
 		case e != nil:
-			return fmt.Errorf("no node answers at %s: %w; check --cluster, and holdfast-cluster status on a node", p.Address, e.cause)
+			return fmt.Errorf("no node answers at %s: %w; check --cluster, and holdfast-cluster status on a node", p.Address(), e.cause)
 		case cluster.Code(err) == mysql.ER_OPTION_PREVENTS_STATEMENT: // the procedures exist, and the server is read-only
 		case isRefusal(err):
 			return fmt.Errorf("the cluster lacks the procedures of the proxy: %w; run holdfast-cluster setup on a node", err)
