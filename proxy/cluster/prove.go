@@ -14,6 +14,8 @@ import (
 // causalTimeout exceeds Galera's own limit for a causal read, so that the server sees no aborted connection.
 const causalTimeout = time.Minute
 
+const optionsQuery = "SET STATEMENT wsrep_sync_wait=0 FOR SELECT @@wsrep_provider_options LIMIT 1"
+
 // ErrUnproven means that a node answers, but may be cut off from its peers.
 var ErrUnproven = errors.New("the node does not show that it is in contact with its peers")
 
@@ -74,7 +76,7 @@ func (s *Server) readCausally() error {
 // readContact reads the status with the suspect timeout. After an error of the server, the node counts as out of contact.
 func (s *Server) readContact() (observation, error) {
 	_ = s.SetDeadline(time.Now().Add(loginTimeout)) // an error also fails the read
-	result, err := s.Run(wire.Query(statusQuery), wire.Query("SET STATEMENT wsrep_sync_wait=0 FOR SELECT @@wsrep_provider_options LIMIT 1"))
+	result, err := s.Run(wire.Query(statusQuery), wire.Query(optionsQuery))
 	if err != nil {
 		return observation{}, s.unlessAlive(err)
 	}
