@@ -30,7 +30,7 @@ type lease struct {
 // ddlCount is a reading of the DDL that has begun on a server.
 type ddlCount struct {
 	definitions int64
-	at          time.Time // zero without a reading
+	isKnown     bool
 }
 
 // steadiness is an unbroken series of readings in which a node was in contact with a primary component.
@@ -59,14 +59,12 @@ func (l *lease) extend(until time.Time) {
 	}
 }
 
-// noteCausalRead records one that has succeeded.
-func (l *lease) noteCausalRead(began time.Time) {
+// noteCausalRead records one that has succeeded, with the last count before it.
+func (l *lease) noteCausalRead(began time.Time, before ddlCount) {
 	if began.Before(l.provenAt) {
 		return
 	}
-	if l.provenAt = began; l.counted.at.Before(began) {
-		l.ended = l.counted
-	}
+	l.provenAt, l.ended = began, before
 	l.extend(began.Add(leaseTime))
 }
 
@@ -77,7 +75,7 @@ func (l *lease) noteStatus(o observation, began time.Time) {
 		l.steadiness = steadiness{}
 	}
 	isSteady := l.note(o, began)
-	hasNewDDL := !l.ended.at.IsZero() && o.conflicts.Definitions > l.ended.definitions
+	hasNewDDL := l.ended.isKnown && o.conflicts.Definitions > l.ended.definitions
 	if isSteady || hasNewDDL && o.isInContact() {
 		l.extend(began.Add(statusLeaseTime))
 	}

@@ -41,8 +41,8 @@ func TestWhatReplacesACausalRead(t *testing.T) {
 		"DDL on a node alone":        {with(func(o *observation) { o.weight = 0 }), 50, 9000, 200},
 		"DDL on an unready node":     {with(func(o *observation) { o.isOutside = true }), 50, 9000, 200},
 	} {
-		l := lease{counted: ddlCount{7, atMillisecond(-1)}}
-		l.noteCausalRead(atMillisecond(0))
+		var l lease
+		l.noteCausalRead(atMillisecond(0), ddlCount{7, true})
 		for at := 100; at <= test.end; at += test.step {
 			l.noteStatus(test.status(at), atMillisecond(at))
 		}
@@ -52,19 +52,19 @@ func TestWhatReplacesACausalRead(t *testing.T) {
 	}
 }
 
-func TestOnlyALaterCausalReadShowsTheEndOfDDL(t *testing.T) {
-	for began, explainsWait := range map[int]bool{5: true, 20: false} {
-		l := lease{ended: ddlCount{7, atMillisecond(0)}, counted: ddlCount{8, atMillisecond(10)}}
-		l.noteCausalRead(atMillisecond(began))
+func TestOnlyACountBeforeTheCausalReadShowsNewDDL(t *testing.T) {
+	for before, explainsWait := range map[ddlCount]bool{{7, true}: true, {8, true}: false, {}: false} {
+		l := lease{counted: ddlCount{8, true}}
+		l.noteCausalRead(atMillisecond(0), before)
 		if l.noteStatus(inContact(8), atMillisecond(500)); l.until.After(atMillisecond(500)) != explainsWait {
-			t.Errorf("a causal read at %d: the lease ends at %v", began, l.until)
+			t.Errorf("after the count %v, the lease ends at %v", before, l.until)
 		}
 	}
 }
 
 func TestAWriterThatWorksStays(t *testing.T) {
 	var l lease
-	l.noteCausalRead(atMillisecond(0))
+	l.noteCausalRead(atMillisecond(0), ddlCount{})
 	for name, test := range map[string]struct {
 		evidence
 		now    int

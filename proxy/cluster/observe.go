@@ -100,7 +100,7 @@ func (w *watcher) observe(s *Server) error {
 			w.observed, w.observedNode, w.observedAt = o, s.Node, began
 			w.membership.Store(&o.membership)
 			w.conflicts.Store(&o.conflicts)
-			w.lease.counted = ddlCount{definitions: o.conflicts.Definitions, at: time.Now()}
+			w.lease.counted = ddlCount{definitions: o.conflicts.Definitions, isKnown: true}
 		}
 	})
 	if w.HasList() && !o.isOutside {

@@ -134,9 +134,12 @@ func (c *Cluster) logInForLease(ctx context.Context, turn int) (*Server, error) 
 func (s *Server) readWhileOpen(ctx context.Context) {
 	defer s.Quit()
 	for ctx.Err() == nil {
+		s.cluster.mu.Lock()
+		counted := s.cluster.lease.counted
+		s.cluster.mu.Unlock()
 		began := time.Now()
 		if err := s.readCausally(); err == nil {
-			s.cluster.changeLease(s.Node, func(l *lease) { l.noteCausalRead(began) })
+			s.cluster.changeLease(s.Node, func(l *lease) { l.noteCausalRead(began, counted) })
 		} else if Code(err) == 0 {
 			return
 		}
@@ -211,7 +214,7 @@ func prove(r *round, s *Server, proof *lease) error {
 		if s.readCausally() != nil {
 			return ErrUnproven // the error of the server would count as a refused login
 		}
-		proof.noteCausalRead(began)
+		proof.noteCausalRead(began, ddlCount{})
 		return nil
 	}
 	for s.target.isProving.Load() {
