@@ -117,5 +117,6 @@ func (s schemaLab) testPowerCutDuringBuild(t *testing.T) {
 	s.waitLost(t, builder, holder)
 	s.powerOn(t, holder)
 	change.succeed(t)
+	t.Logf("FIGURE power cut during a build: longest wait of the writer %s", writer.longestWait(t))
 	s.checkOutcome(t, change, writer)
 }
