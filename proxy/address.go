@@ -50,6 +50,9 @@ func clusterAddresses(option string) ([]string, error) {
 				"or the nodes, such as db1,db2,db3", option)
 		}
 		address := net.JoinHostPort(host, port)
+		if defaultPort == writerPort && port == serverPort {
+			return nil, cli.Usagef("--cluster lists %s, but each node accepts writes on that port; leave the ports out, or give WRITER_PORT", address)
+		}
 		if slices.Contains(addresses, address) {
 			return nil, cli.Usagef("--cluster names %s twice; give each node once", address)
 		}

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/go-mysql-org/go-mysql/mysql"
-	driver "github.com/go-sql-driver/mysql"
+	gomysql "github.com/go-sql-driver/mysql"
 
 	"holdfast/internal/schemachange"
 	"holdfast/proxy/session"
@@ -101,7 +101,7 @@ func (s *jobService) advance(j schemachange.Job) {
 		if j.State = schemachange.Ready; j.IsLocal() {
 			_, err := s.local.Exec(j.BuildStatement())
 			s.builtIndex.Store(new(s.read(fmt.Sprintf(lastIndex, s.name))))
-			if e, ok := errors.AsType[*driver.MySQLError](err); ok {
+			if e, ok := errors.AsType[*gomysql.MySQLError](err); ok {
 				j.State, j.Failure = schemachange.Cleaning, schemachange.Failure{Number: int(e.Number), Text: e.Message}
 			}
 		}

@@ -73,12 +73,13 @@ func (n *node) simulate(command []byte, members string) []byte {
 }
 
 func (n *node) open() {
+	n.isKilled.Store(false)
 	n.listener = must(net.Listen("tcp", n.address))
 	go n.accept(n.listener)
 }
 
 func (n *node) kill() {
-	if n.listener != nil {
+	if n.isKilled.Store(true); n.listener != nil {
 		n.listener.Close()
 	}
 	n.cutIf(func(*link) bool { return true })

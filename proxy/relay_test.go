@@ -17,6 +17,7 @@ import (
 
 // relay stands for the floating IP. It sees the packets between the proxy and the test's server, and can lose them.
 type relay struct {
+	isKilled    atomic.Bool
 	address     string
 	server      *testServer
 	certificate atomic.Pointer[tls.Certificate]
@@ -148,6 +149,9 @@ func (r *relay) serve(socket net.Conn) {
 	r.mu.Lock()
 	r.links[l] = true
 	r.mu.Unlock()
+	if r.isKilled.Load() { // the cut has missed this link
+		l.cut()
+	}
 	var both sync.WaitGroup
 	for _, toServer := range []bool{true, false} {
 		both.Go(func() {

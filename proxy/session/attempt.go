@@ -70,14 +70,25 @@ func (s *Session) attempt(r *request) error {
 	return s.sendAnswer(&a)
 }
 
+// awaitLease lets a transaction that has written end without a lease. A node that is cut off cannot commit it, so its client learns
+// nothing old. A planned move waits for such transactions, and has already ended the connection that renews the lease.
+func (s *Session) awaitLease(r *request) error {
+	if s.isRestored && s.transaction.mark != 0 && (r.Kind == statement.Commit || r.Kind == statement.Rollback) {
+		return nil
+	}
+	err := s.server.AwaitLease(s.ctx, r.began)
+	if errors.Is(err, cluster.ErrUnproven) {
+		return &endError{reason: clusterAway, cause: err}
+	}
+	return err
+}
+
 // getReady does all that must precede a request on this connection.
 func (s *Session) getReady(r *request) error {
 	if s.server.IsLost() {
 		return net.ErrClosed
 	}
-	if err := s.server.AwaitLease(s.ctx, r.began); errors.Is(err, cluster.ErrUnproven) {
-		return &endError{reason: clusterAway, cause: err}
-	} else if err != nil {
+	if err := s.awaitLease(r); err != nil {
 		return err
 	}
 	if !s.isRestored {

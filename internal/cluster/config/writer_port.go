@@ -50,7 +50,7 @@ func (p *parser) parseWriterPort() {
 	}
 	// The rules would take the port away from the program that listens there.
 	const lowest, highest = 1024, 65535
-	used := []int{2224, 3306, 4444, 4567, 4568, 19202}
+	used := []int{2224, 3306, 4444, 4567, 4568, 9200, 9201, 19202}
 	switch p.WriterPort, _ = settings.Number(text); {
 	case p.WriterPort < lowest || p.WriterPort > highest:
 		p.failf("WRITER_PORT=%s is not a port from %d to %d; set an unused one, such as %d", text, lowest, highest, writerport.Default)

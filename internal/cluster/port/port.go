@@ -2,6 +2,7 @@
 package port
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -26,8 +27,9 @@ type Wanted struct {
 
 // Keeper changes the kernel. The zero value is valid.
 type Keeper struct {
-	rules     string // the last ones that nftables has accepted
-	isRemoved bool   // the kernel has nothing of the writer port
+	rules     string   // the last ones that nftables has accepted
+	written   [][]byte // the same, as the kernel lists them. A saved ruleset can bring back other ones.
+	isRemoved bool     // the kernel has nothing of the writer port
 }
 
 // Apply repairs what differs. It runs no program unless the rules have changed or are missing.
@@ -43,24 +45,28 @@ func (k *Keeper) Apply(ctx context.Context, w Wanted) error {
 }
 
 func (k *Keeper) applyRules(ctx context.Context, w Wanted) error {
-	rules, count := w.Port.Rules(w.ServerPort), countRules()
-	if !w.Port.IsOpen() && count == 0 || rules == k.rules && w.Port.IsOpen() && count == writerport.RuleCount {
+	rules, present := w.Port.Rules(w.ServerPort), listRules()
+	isWritten := rules == k.rules && len(present) == writerport.RuleCount && slices.EqualFunc(present, k.written, bytes.Equal)
+	if w.Port.IsOpen() && isWritten || !w.Port.IsOpen() && len(present) == 0 {
 		return nil
 	}
 	if _, err := program.Tool("nft", rules).Run(ctx); err != nil {
 		return fmt.Errorf("write the table %s of nftables for the writer port: %w", writerport.Table, err)
 	}
-	k.rules = rules
+	k.rules, k.written = rules, listRules()
 	return nil
 }
 
-// countRules returns 0 for a missing table, and for a kernel without nftables.
-func countRules() int {
+// listRules returns nothing for a missing table, and for a kernel without nftables.
+func listRules() [][]byte {
 	request := nl.NewNetlinkRequest(unix.NFNL_SUBSYS_NFTABLES<<8|unix.NFT_MSG_GETRULE, unix.NLM_F_DUMP)
 	request.AddData(&nl.Nfgenmsg{NfgenFamily: unix.NFPROTO_INET, Version: nl.NFNETLINK_V0})
 	request.AddData(nl.NewRtAttr(unix.NFTA_RULE_TABLE, nl.ZeroTerminated(writerport.Table)))
 	rules, _ := request.Execute(unix.NETLINK_NETFILTER, 0) // after an error, the caller writes the rules again
-	return len(rules)
+	for i, rule := range rules {                           // the header has a number that changes with any table
+		rules[i] = rule[min(nl.SizeofNfgenmsg, len(rule)):]
+	}
+	return rules
 }
 
 // applyBridge reports whether the bridge exists afterwards.
