@@ -218,6 +218,7 @@ func TestClusterAddresses(t *testing.T) {
 		"db1, db2:7,::1,[fd00::1]:8": "db1:3316 db2:7 [::1]:3316 [fd00::1]:8",
 		"db1,db1:3316":               "",
 		"db1,,db2":                   "",
+		"db1:3306,db2:3306":          "",
 	} {
 		addresses, err := clusterAddresses(option)
 		if got := strings.Join(addresses, " "); got != expected || (err != nil) != (expected == "") {

@@ -25,9 +25,9 @@ const (
 
 var (
 	// No router forwards a link-local address, and no machine chooses one of the last 256 (RFC 3927, section 2.1).
-	inner4 = netip.MustParseAddr("169.254.255.106")
+	inner4 = netip.MustParseAddr("169.254.255.106") //nolint:gochecknoglobals // a constant
 	// A unique local address with a random prefix (RFC 4193).
-	inner6 = netip.MustParseAddr("fd6b:2f9c:71e4::106")
+	inner6 = netip.MustParseAddr("fd6b:2f9c:71e4::106") //nolint:gochecknoglobals // a constant
 )
 
 // Inner returns the inner address. It must have the IP version of the nodes, because nftables cannot translate between versions.

@@ -94,8 +94,17 @@ func (f *fixture) newSilentClients(t *testing.T, address string) *silentClients 
 func (f *fixture) dialOutside(ctx context.Context, address string) (conn net.Conn, err error) {
 	var thread sync.WaitGroup
 	thread.Go(func() {
-		runtime.LockOSThread() // the thread ends with the goroutine
-		var network netns.NsHandle
+		runtime.LockOSThread()
+		var own, network netns.NsHandle
+		if own, err = netns.Get(); err != nil {
+			return
+		}
+		defer own.Close()
+		defer func() { // a thread that stays locked ends, and with it each program that it has started with Pdeathsig
+			if netns.Set(own) == nil {
+				runtime.UnlockOSThread()
+			}
+		}()
 		if network, err = netns.GetFromPid(f.PID()); err != nil {
 			return
 		}

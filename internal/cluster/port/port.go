@@ -118,7 +118,7 @@ func routeTo(inner netip.Addr, bridge netlink.Link) *netlink.Route {
 
 // removeBridge leaves a bridge that has the inner address, because only the agent may end the sessions of that address.
 func removeBridge(bridge netlink.Link) (exists bool, err error) {
-	addresses, err := netlink.AddrList(bridge, netlink.FAMILY_ALL)
+	addresses, err := netlink.AddrList(bridge, netlink.FAMILY_ALL) //nolint:forbidigo // an interrupted dump is an error, and the keeper repeats it
 	isInUse := slices.ContainsFunc(addresses, func(a netlink.Addr) bool {
 		ip, _ := netip.AddrFromSlice(a.IP)
 		return writerport.IsInner(ip.Unmap())
