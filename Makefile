@@ -66,7 +66,7 @@ suite = FAULTS="$(filter-out all,$(FAULTS))" DURATION=$(DURATION) SEED=$(SEED) P
   tests/failures-last go test -tags lab -count=1 -v ./tests/cluster
 
 .PHONY: test
-test: ## run the linters, the unit tests and the main lab tests, in about 20 minutes; SUITE=trixie for Debian 13
+test: ## run the linters, the unit tests and the main lab tests, in about 30 minutes; SUITE=trixie for Debian 13
 	@packaging/preflight test
 	ONLY= TIER=quick CLUSTERS=2 $(suite) -timeout 80m
 
