@@ -46,7 +46,7 @@ func (c *checker) checkWriterPort() {
 	if !port.IsOpen() {
 		return
 	}
-	// Without its rules, a node refuses clients as it should, until it becomes the holder.
+	// Without its rules, a node rightly refuses clients, until it becomes the holder.
 	if c.o.IsRoot && !strings.Contains(c.o.Output("nft", "list", "table", "inet", writerport.Table).Stdout, " dnat ") {
 		c.wrongf("nftables has no rules for the writer port %d on %s; %s", port.Number, c.o.Node, repairPort)
 	}

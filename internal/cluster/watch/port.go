@@ -36,8 +36,8 @@ func OpenPort(ctx context.Context, m host.Machine) error {
 	return (&portKeeper{Machine: m}).update(ctx)
 }
 
-// keepPort does that until ctx ends. The port stays open afterwards, so a restart of the service ends no connection.
-func keepPort(ctx context.Context, m host.Machine, log io.Writer) {
+// maintainPort does that until ctx ends. The port stays open afterwards, so a restart of the service ends no connection.
+func maintainPort(ctx context.Context, m host.Machine, log io.Writer) {
 	k := portKeeper{Machine: m}
 	host.Repeat(ctx, log, func() error {
 		err := k.update(ctx)

@@ -64,7 +64,7 @@ func Run(ctx context.Context, m host.Machine, log io.Writer) {
 	// A query that hangs must not delay the end of the service.
 	go w.pacemaker.run(ctx)
 	go w.alerter.run(ctx)
-	go keepPort(ctx, m, log)
+	go maintainPort(ctx, m, log)
 	go host.Repeat(ctx, io.Discard, func() error { return w.pulses.Run(ctx) }) // the verdict shows a failure
 	go host.Repeat(ctx, log, func() error { return w.watchDisks(ctx) })
 	host.Repeat(ctx, log, func() error {

@@ -36,7 +36,7 @@ func Enter(t *testing.T) *Network {
 	t.Helper()
 	const mark = "HOLDFAST_TEST_NAMESPACE"
 	if os.Geteuid() != 0 {
-		t.Skip("a network namespace needs root")
+		t.Fatal("a network namespace needs root")
 	}
 	if os.Getenv(mark) == "" {
 		only := "-test.run=^" + strings.ReplaceAll(t.Name(), "/", "$/^") + "$"
