@@ -1,7 +1,6 @@
 package ddl
 
 import (
-	"encoding/hex"
 	"maps"
 	"regexp"
 	"slices"
@@ -40,8 +39,8 @@ func (g *guard) hasGrant(matches func(line sqltext.Tokens, on int) bool) (bool, 
 	}), err
 }
 
-// HasPrivilege reports whether a session has one of some privileges for a table; for the zero value, on all databases.
-func HasPrivilege(session Session, table sqltext.TableName, privileges ...string) (bool, error) {
+// hasPrivilege reports whether a session has one of some privileges for a table; for the zero value, on all databases.
+func hasPrivilege(session Session, table sqltext.TableName, privileges ...string) (bool, error) {
 	lines, err := session(unlimited + "SHOW GRANTS")
 	return IsGranted(lines, table, privileges...), err
 }
@@ -90,7 +89,7 @@ func (g *guard) checkDefiner(head sqltext.Tokens) error {
 	if at < 2 || at == len(head) || g.readAccount(head, at) == g.account {
 		return nil
 	}
-	if has, err := HasPrivilege(g.session, sqltext.TableName{}, "SET USER", map[bool]string{true: "SUPER"}[g.isOld]); has || err != nil {
+	if has, err := hasPrivilege(g.session, sqltext.TableName{}, "SET USER", map[bool]string{true: "SUPER"}[g.isOld]); has || err != nil {
 		return err
 	}
 	return denied(1227, "42000", "you need the SET USER privilege for another DEFINER; remove the DEFINER from the statement")
@@ -103,7 +102,7 @@ func (g *guard) checkNewName(from, to sqltext.Tokens) error {
 		privilege string
 	}{{from, "DROP"}, {to, "CREATE"}, {to, "INSERT"}} {
 		table := g.tableName(need.table)
-		if has, err := HasPrivilege(g.session, table, need.privilege); err != nil {
+		if has, err := hasPrivilege(g.session, table, need.privilege); err != nil {
 			return err
 		} else if !has && table.Database != "" {
 			return denied(1142, "42000", "to rename the table, you need the privilege "+need.privilege+" for "+table.String())
@@ -150,7 +149,7 @@ func (g *guard) checkLocks(s sqltext.Tokens, kind int) error {
 		at := s.Skip(2, "IF EXISTS")
 		trigger := g.tableName(s[at:])
 		rows, err := g.session(unlimited + "SELECT EVENT_OBJECT_TABLE FROM information_schema.TRIGGERS WHERE BINARY TRIGGER_SCHEMA = " +
-			hexText(trigger.Database) + " AND BINARY TRIGGER_NAME = " + hexText(trigger.Table) + " LIMIT 1")
+			sqltext.HexText(trigger.Database) + " AND BINARY TRIGGER_NAME = " + sqltext.HexText(trigger.Table) + " LIMIT 1")
 		if len(rows) == 0 {
 			return err
 		}
@@ -178,9 +177,6 @@ func (g *guard) checkLocks(s sqltext.Tokens, kind int) error {
 	}
 	return nil
 }
-
-// hexText returns a literal that no sql_mode reads otherwise.
-func hexText(text string) string { return "X'" + hex.EncodeToString([]byte(text)) + "'" }
 
 func (g *guard) isLockedForWriting(table sqltext.Tokens) (bool, error) {
 	if g.locks == nil {

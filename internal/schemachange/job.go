@@ -157,9 +157,7 @@ func (j Job) Lease() int {
 	return buildLease
 }
 
-func hexText(text string) string { return "X'" + hex.EncodeToString([]byte(text)) + "'" }
-
 func hexJSON(value any) string {
 	text, _ := json.Marshal(value) // it has only plain values
-	return hexText(string(text))
+	return sqltext.HexText(string(text))
 }

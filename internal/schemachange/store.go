@@ -89,7 +89,7 @@ const CountCall = "CALL " + commitmark.Database + ".count_jobs()"
 // RequestCall returns the statement that submits a job. It can be repeated.
 func (j Job) RequestCall() string {
 	return fmt.Sprintf("CALL %s.request_job(X'%s', '%s', %s, %s, %s, %d)", commitmark.Database, j.ID, j.Kind,
-		hexText(j.Table.Database), hexText(j.Table.Table), hexJSON(j.Indexes), j.Lease())
+		sqltext.HexText(j.Table.Database), sqltext.HexText(j.Table.Table), hexJSON(j.Indexes), j.Lease())
 }
 
 // ReadCall returns the statement that renews the lease of a job, and returns the rows for [Job.Update].
@@ -136,17 +136,18 @@ func ParseJobs(rows [][]string) (jobs []Job) {
 func (j Job) InsertStatement(seconds int) string {
 	return fmt.Sprintf("INSERT IGNORE INTO %s (id, created, expires, kind, db, name, indexes, details) VALUES (X'%s', "+
 		"UNIX_TIMESTAMP(SYSDATE(6)), %s + %d, '%s', %s, %s, %s, %s)", JobsTable, j.ID, now, seconds, j.Kind,
-		hexText(j.Table.Database), hexText(j.Table.Table), hexJSON(j.Indexes), hexJSON(j.Details))
+		sqltext.HexText(j.Table.Database), sqltext.HexText(j.Table.Table), hexJSON(j.Indexes), hexJSON(j.Details))
 }
 
 // UpdateStatement stores what the service has changed in a job, unless another node has done so since it was read.
 func (j Job) UpdateStatement(read Job) string {
 	assignments := []string{
-		"state = " + hexText(string(j.State)), "progress = " + hexText(j.Progress), "indexes = " + hexJSON(j.Indexes),
-		fmt.Sprint("error_number = ", j.Failure.Number), "error_text = " + hexText(j.Failure.Text), "details = " + hexJSON(j.Details),
+		"state = " + sqltext.HexText(string(j.State)), "progress = " + sqltext.HexText(j.Progress), "indexes = " + hexJSON(j.Indexes),
+		fmt.Sprint("error_number = ", j.Failure.Number), "error_text = " + sqltext.HexText(j.Failure.Text),
+		"details = " + hexJSON(j.Details),
 	}
-	return j.update(strings.Join(assignments, ", ")) + " AND state = " + hexText(string(read.State)) +
-		" AND progress = " + hexText(read.Progress)
+	return j.update(strings.Join(assignments, ", ")) + " AND state = " + sqltext.HexText(string(read.State)) +
+		" AND progress = " + sqltext.HexText(read.Progress)
 }
 
 // ExpireStatement lets a job last for some more seconds; with 0 seconds, it releases the job.

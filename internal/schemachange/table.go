@@ -1,7 +1,6 @@
 package schemachange
 
 import (
-	"encoding/hex"
 	"fmt"
 	"slices"
 	"strconv"
@@ -32,7 +31,7 @@ type Table struct {
 const plain = "SET STATEMENT max_statement_time = 0, sql_mode = '', sql_quote_show_create = 1, sql_big_selects = 1 FOR "
 
 // literal returns a text that no sql_mode and no character set of a session reads otherwise.
-func literal(text string) string { return "_utf8mb4 X'" + hex.EncodeToString([]byte(text)) + "'" }
+func literal(text string) string { return "_utf8mb4 " + sqltext.HexText(text) }
 
 func parseNumber(text string) int64 {
 	n, _ := strconv.ParseInt(text, 10, 64) // NULL is 0

@@ -1,6 +1,9 @@
 package sqltext
 
-import "strings"
+import (
+	"encoding/hex"
+	"strings"
+)
 
 // QuoteName returns a name for statements, in backquotes.
 func QuoteName(name string) string { return "`" + strings.ReplaceAll(name, "`", "``") + "`" }
@@ -9,6 +12,9 @@ func QuoteName(name string) string { return "`" + strings.ReplaceAll(name, "`", 
 func QuoteText(text string) string {
 	return "'" + strings.NewReplacer(`\`, `\\`, "'", "''").Replace(text) + "'"
 }
+
+// HexText returns a literal that no sql_mode reads otherwise.
+func HexText(text string) string { return "X'" + hex.EncodeToString([]byte(text)) + "'" }
 
 // Unquote returns a name or a text without its quotes. It keeps the escapes of control characters, such as \n.
 func Unquote(text string) string {
