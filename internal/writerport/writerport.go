@@ -19,8 +19,10 @@ const (
 	Bridge = "holdfast0"
 	// Table is the table of nftables, in the family inet.
 	Table = "holdfast-writer"
+	// HeldSet is the set of that table which has the port while the packets of its clients must wait; see [Contact].
+	HeldSet = "held"
 	// RuleCount is the number of rules in [Port.Rules].
-	RuleCount = 4
+	RuleCount = 6
 )
 
 var (
@@ -75,12 +77,15 @@ func (p Port) Rules(serverPort int) string {
 	// The rule does not name the floating IP, so that it also resets the connections from before a change of that address.
 	refuse := fmt.Sprintf("meta l4proto tcp ct status dnat ct direction original ct original proto-dst %d fib daddr type != local "+
 		"reject with tcp reset", p.Number)
+	// TCP repeats a dropped packet. A connection may still begin, so that the check of a balancer does not take a slow node for dead.
+	hold := "tcp flags & (syn | rst) == 0 ct status dnat ct direction original ct original proto-dst @" + HeldSet + " drop"
 	// The hook output is for the clients on the node itself. nftables 1.0.6 has no name for its priority.
-	return deletion + fmt.Sprintf(`table inet %s {
+	return deletion + fmt.Sprintf(`table inet %[1]s {
+	set %[4]s { type inet_service; flags timeout; }
 	chain translate { type nat hook prerouting priority -100; %[2]s; }
 	chain translate_own { type nat hook output priority -100; %[2]s; }
-	chain refuse { type filter hook prerouting priority 0; %[3]s; }
-	chain refuse_own { type filter hook output priority 0; %[3]s; }
+	chain refuse { type filter hook prerouting priority 0; %[3]s; %[5]s; }
+	chain refuse_own { type filter hook output priority 0; %[3]s; %[5]s; }
 }
-`, Table, translate, refuse)
+`, Table, translate, refuse, HeldSet, hold)
 }

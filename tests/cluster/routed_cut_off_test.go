@@ -7,6 +7,8 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
+	"net"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -82,12 +84,8 @@ func (z *zone) read(stop context.Context, db *sql.DB, other *zone) {
 // waitForClients waits until both clients of the zone have succeeded several times more.
 func (z *zone) waitForClients(t *testing.T) {
 	t.Helper()
-	const enough = 10
-	writesBefore, readsBefore := z.writeCount.Load(), z.readCount.Load()
-	waitUntil(t, defaultTimeout, "writes and reads in the zone "+z.name, func(context.Context) (string, bool) {
-		writes, reads := z.writeCount.Load()-writesBefore, z.readCount.Load()-readsBefore
-		return fmt.Sprintf("%d writes, %d reads", writes, reads), min(writes, reads) >= enough
-	})
+	waitForCount(t, "writes in the zone "+z.name, &z.writeCount)
+	waitForCount(t, "reads in the zone "+z.name, &z.readCount)
 }
 
 // startZones starts the proxies and the clients of two zones. stop returns when the clients have ended.
@@ -182,4 +180,71 @@ func testHolderCutOffWithProxy(t *testing.T, f *fixture) {
 	if failed := majority.writeErrors; len(failed) > 0 {
 		t.Errorf("%d writes failed beside the successor, first %s", len(failed), failed[0])
 	}
+}
+
+// testHolderCutOffWithoutProxy cuts Galera's connections of the holder in several ways, while a client reads there through the
+// writer port, and another one writes at the successor.
+func testHolderCutOffWithoutProxy(t *testing.T, f *fixture) {
+	for _, cut := range []struct{ name, input, output string }{
+		{"drop", "drop", "drop"}, {"mute", "accept", "drop"}, {"reject", "reject with tcp reset", "accept"},
+	} {
+		t.Run(cut.name, func(t *testing.T) {
+			f.waitCalm(t, vip)
+			f.runOnHolder(t, "CREATE OR REPLACE DATABASE app_zones; CREATE TABLE app_zones.majority (id INT PRIMARY KEY)")
+			holder, successor, _ := f.waitSuccessor(t, vip)
+			minority, majority := &zone{name: "minority"}, &zone{name: "majority"}
+			reader, writer := f.openWriterPort(t, holder), f.openWriterPort(t, successor)
+			stopping, stop := context.WithCancel(t.Context())
+			var clients sync.WaitGroup
+			defer clients.Wait()
+			defer stop()
+			clients.Go(func() { minority.read(stopping, reader, majority) })
+			clients.Go(func() { majority.write(t.Context(), stopping, writer) })
+			waitForCount(t, "reads at "+holder, &minority.readCount)
+
+			heal := func(ctx context.Context) error {
+				_, err := f.Exec(ctx, holder, "nft", "table inet cut; delete table inet cut")
+				return err
+			}
+			runAtEnd(t, heal)
+			f.run(t, holder, "nft", fmt.Sprintf(`table inet cut {
+				chain input { type filter hook input priority 0; tcp dport 4567 %[1]s; tcp sport 4567 %[1]s; }
+				chain output { type filter hook output priority 0; tcp dport 4567 %[2]s; tcp sport 4567 %[2]s; }
+			}`, cut.input, cut.output))
+			waitForCount(t, "writes at "+successor, &majority.writeCount)
+			f.waitWriterPort(t, successor)
+			stop()
+			clients.Wait()
+			if len(minority.oldReads) > 0 {
+				t.Errorf("%d old reads, first %s", len(minority.oldReads), minority.oldReads[0])
+			}
+			if log := f.run(t, holder, "journalctl", "--unit=holdfast-cluster", "--since=-1min"); !strings.Contains(log, "writer port wait") {
+				t.Errorf("%s has not held its clients:\n%s", holder, log)
+			}
+			must(t, heal(t.Context()))
+		})
+	}
+	f.waitCalm(t, vip)
+}
+
+// openWriterPort returns a pool of connections to the writer port of one node, which ends with the test.
+func (f *fixture) openWriterPort(t *testing.T, node string) *sql.DB {
+	t.Helper()
+	f.createProxyAccount(t)
+	nodes := lab.Nodes()
+	address := nodes[slices.IndexFunc(nodes, func(n lab.Node) bool { return n.Name == node })].Address
+	db := f.openOutside(t, net.JoinHostPort(address, lab.WriterPort), proxyUser)
+	t.Cleanup(func() { db.Close() })
+	return db
+}
+
+// waitForCount waits until a counter has grown several times.
+func waitForCount(t *testing.T, what string, count *atomic.Int64) {
+	t.Helper()
+	const enough = 10
+	before := count.Load()
+	waitUntil(t, defaultTimeout, what, func(context.Context) (string, bool) {
+		grown := count.Load() - before
+		return strconv.FormatInt(grown, 10), grown >= enough
+	})
 }

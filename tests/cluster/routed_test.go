@@ -25,6 +25,7 @@ func testRouted(t *testing.T) {
 		{"kill", testRoutedKill},
 		{"power-cut", func(t *testing.T, f *fixture) { rebooted = f.cutPowerBehindProxy(t) }},
 		{"successor", func(t *testing.T, f *fixture) { testRebootedSuccessor(t, f, rebooted) }},
+		{"cut-off-without-proxy", testHolderCutOffWithoutProxy},
 		{"cut-off-with-proxy", testHolderCutOffWithProxy},
 	} {
 		result := runTimed(t, s.name, func(t *testing.T) {

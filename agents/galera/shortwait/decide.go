@@ -11,14 +11,15 @@ package shortwait
 import (
 	"slices"
 	"time"
-)
 
-// Timers are the options evs.suspect_timeout, evs.keepalive_period and evs.inactive_check_period.
-type Timers struct{ Suspect, Keepalive, Check time.Duration }
+	"holdfast/internal/mariadb/options"
+	"holdfast/internal/writerport"
+)
 
 // Observation is the state of the local server after its connection to a peer has closed.
 type Observation struct {
-	Timers
+	options.Timers
+	IsRouted      bool // the cluster has the inner address
 	IsPrimary     bool
 	IsOperational bool // wsrep_evs_state: the members are not changing
 	Members       int  // of the last primary view, with this server
@@ -68,6 +69,10 @@ func Decide(o Observation) Decision {
 
 // shortest returns the lowest timeout. It lets a keepalive be late by half of its period. It also grows with
 // the usual timeout, because an operator sets a long one for servers that pause.
-func (t Timers) shortest() time.Duration {
-	return max(t.Keepalive*3/2, t.Suspect*3/10).Truncate(time.Millisecond)
+func (o Observation) shortest() time.Duration {
+	shortest := max(o.Keepalive*3/2, o.Suspect*3/10)
+	if o.IsRouted { // a firewall can refuse the connections to a holder that lives, and no ARP draws its clients away
+		shortest = max(shortest, writerport.LongestSilence(o.Keepalive))
+	}
+	return shortest.Truncate(time.Millisecond)
 }

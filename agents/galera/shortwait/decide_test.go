@@ -5,6 +5,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"holdfast/internal/mariadb/options"
 )
 
 const ms = time.Millisecond
@@ -35,10 +37,11 @@ func TestDecide(t *testing.T) {
 		{"no gvwstate.dat", func(o *Observation) { o.Members = 0 }, Decision{}},
 		{"an operator has set a short timeout", func(o *Observation) { o.Suspect = 200 * ms }, Decision{}},
 		{"an operator has set a long timeout", func(o *Observation) { o.Suspect = 5000 * ms }, Decision{Delay: 1350 * ms}},
+		{"a routed holder needs time to hold its clients", func(o *Observation) { o.IsRouted = true }, Decision{Delay: 50 * ms}},
 		{"an operator has set rare keepalives", func(o *Observation) { o.Keepalive = 160 * ms }, Decision{Delay: 90 * ms}},
 	} {
 		o := Observation{
-			Timers: Timers{Suspect: 500 * ms, Keepalive: 100 * ms, Check: 50 * ms}, IsPrimary: true, IsOperational: true,
+			Timers: options.Timers{Suspect: 500 * ms, Keepalive: 100 * ms, Check: 50 * ms}, IsPrimary: true, IsOperational: true,
 			Members: 3, Silences: []time.Duration{20 * ms}, SinceClose: 100 * ms, SinceLowered: time.Hour,
 		}
 		test.change(&o)

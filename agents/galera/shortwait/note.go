@@ -9,6 +9,7 @@ import (
 
 	"holdfast/internal/flock"
 	"holdfast/internal/mariadb"
+	"holdfast/internal/mariadb/options"
 )
 
 // note is a file with the lowered and the usual timeout, for as long as the server may have the lowered one.
@@ -33,9 +34,9 @@ func (n note) read() (lowered, usual time.Duration, ok bool) {
 	content := make([]byte, 64)
 	size, _ := n.ReadAt(content, 0)
 	var first, second string
-	_, _ = fmt.Sscan(string(content[:size]), &first, &second) // parsePeriod rejects a missing word
-	lowered, hasLowered := parsePeriod(first)
-	usual, hasUsual := parsePeriod(second)
+	_, _ = fmt.Sscan(string(content[:size]), &first, &second) // options.ParsePeriod rejects a missing word
+	lowered, hasLowered := options.ParsePeriod(first)
+	usual, hasUsual := options.ParsePeriod(second)
 	return lowered, usual, hasLowered && hasUsual
 }
 

@@ -2,7 +2,6 @@ package shortwait
 
 import (
 	"fmt"
-	"strings"
 	"time"
 
 	"holdfast/internal/mariadb"
@@ -12,34 +11,12 @@ import (
 const suspectOption = "evs.suspect_timeout"
 
 // readTimers returns the present timers of the server.
-func readTimers(session mariadb.Session) (Timers, error) {
+func readTimers(session mariadb.Session) (options.Timers, error) {
 	values, err := session.Values("SELECT 'options', @@global.wsrep_provider_options")
 	if err != nil {
-		return Timers{}, err
+		return options.Timers{}, err
 	}
-	return parseTimers(values["options"])
-}
-
-// parseTimers reads the value of wsrep_provider_options, as the server shows it.
-func parseTimers(text string) (Timers, error) {
-	values := options.ParseProvider(text).Map()
-	var t Timers
-	for name, timer := range map[string]*time.Duration{
-		suspectOption: &t.Suspect, "evs.keepalive_period": &t.Keepalive, "evs.inactive_check_period": &t.Check,
-	} {
-		var ok bool
-		if *timer, ok = parsePeriod(values[name]); !ok {
-			return Timers{}, fmt.Errorf("the server reports %s=%q, which is no period such as PT0.5S", name, values[name])
-		}
-	}
-	return t, nil
-}
-
-// parsePeriod reads a period of Galera that is shorter than a day, such as PT1M0.5S.
-func parsePeriod(text string) (time.Duration, bool) {
-	units, ok := strings.CutPrefix(text, "PT")
-	d, err := time.ParseDuration(strings.ToLower(units))
-	return d, ok && err == nil && d > 0
+	return options.ParseTimers(values["options"])
 }
 
 // formatPeriod returns d as a period of Galera.

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"net"
 	"net/netip"
+	"os"
 	"slices"
 	"strconv"
 	"time"
@@ -15,6 +16,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"holdfast/internal/mariadb"
+	"holdfast/internal/sockdiag"
+	"holdfast/internal/writerport"
 	"holdfast/internal/wsrep"
 )
 
@@ -41,20 +44,20 @@ type Shortener struct {
 
 // Run waits for the death of peers until ctx ends. Meanwhile it uses no CPU time and no connection to the server.
 func (s *Shortener) Run(ctx context.Context) error {
-	events, err := subscribe(s.ports())
+	events, err := sockdiag.Subscribe(s.ports())
 	if err != nil {
 		return err
 	}
 	defer events.Close()
 	defer context.AfterFunc(ctx, func() { _ = events.SetDeadline(time.Now()) })()
 	for {
-		closed, _, err := events.receive()
+		closed, _, err := events.Receive()
 		if err != nil && !errors.Is(err, unix.ENOBUFS) { // the kernel has dropped events
 			return errors.Join(err, ctx.Err())
 		}
 		for _, c := range closed {
-			if err := s.shorten(ctx, c.peer, time.Now()); err != nil && !endsSoon(ctx) {
-				report(journal.PriNotice, "the connection to %v has closed; could not shorten Galera's wait: %v", c.peer, err)
+			if err := s.shorten(ctx, c.Peer, time.Now()); err != nil && !endsSoon(ctx) {
+				report(journal.PriNotice, "the connection to %v has closed; could not shorten Galera's wait: %v", c.Peer, err)
 			}
 		}
 	}
@@ -129,11 +132,12 @@ func (s *Shortener) observe(ctx context.Context, session mariadb.Session, closed
 	if err != nil {
 		return Observation{}, err
 	}
+	_, bridgeErr := os.Stat("/sys/class/net/" + writerport.Bridge)
 	silences, err := listSilences(ctx, s.ports())
 	return Observation{
 		Timers: timers, IsPrimary: true, IsOperational: status["wsrep_evs_state"] == "OPERATIONAL",
 		Members: len(view.Members), Silences: slices.Collect(maps.Values(silences)),
-		SinceClose: time.Since(closed), SinceLowered: time.Since(s.lowered),
+		SinceClose: time.Since(closed), SinceLowered: time.Since(s.lowered), IsRouted: bridgeErr == nil,
 	}, err
 }
 

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"holdfast/internal/mariadb"
+	"holdfast/internal/sockdiag"
 )
 
 // fakeServer has evs.suspect_timeout. during runs while the timeout is lowered; its error ends the statement.
@@ -136,6 +137,7 @@ func connect(t *testing.T, listener net.Listener, packets int) (closeBoth func()
 }
 
 func TestSockets(t *testing.T) {
+	const memberSegments = 10 // from this number of packets, a connection is that of a member
 	for _, address := range []string{"127.0.0.1", "::1"} {
 		t.Run(address, func(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
@@ -143,7 +145,7 @@ func TestSockets(t *testing.T) {
 			peer := netip.MustParseAddr(address)
 			galera, ports := listen(t, address)
 			clients, _ := listen(t, address)
-			events, err := subscribe(ports)
+			events, err := sockdiag.Subscribe(ports)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -162,11 +164,11 @@ func TestSockets(t *testing.T) {
 			}
 
 			closeMember()
-			var closed []connection
+			var closed []sockdiag.Connection
 			for err = events.SetDeadline(time.Now().Add(time.Minute)); err == nil && len(closed) == 0; {
-				closed, _, err = events.receive()
+				closed, _, err = events.Receive()
 			}
-			if err != nil || closed[0].peer != peer || closed[0].segments != memberSegments {
+			if err != nil || closed[0].Peer != peer || closed[0].Segments != memberSegments {
 				t.Errorf("got the closed connections %+v: %v; want that of the member", closed, err)
 			}
 

@@ -22,6 +22,7 @@ import (
 type Wanted struct {
 	Port       writerport.Port
 	ServerPort int
+	Socket     string     // of the server
 	Inner      netip.Addr // the zero value if the node needs no bridge
 }
 

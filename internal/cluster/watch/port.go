@@ -1,6 +1,7 @@
 package watch
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,6 +15,7 @@ import (
 	"holdfast/internal/cluster/plan"
 	"holdfast/internal/cluster/port"
 	"holdfast/internal/cluster/state"
+	"holdfast/internal/mariadb"
 )
 
 const (
@@ -39,10 +41,13 @@ func OpenPort(ctx context.Context, m host.Machine) error {
 // maintainPort does that until ctx ends. The port stays open afterwards, so a restart of the service ends no connection.
 func maintainPort(ctx context.Context, m host.Machine, log io.Writer) {
 	k := portKeeper{Machine: m}
+	guard := port.Guard{Log: log}
+	defer guard.Stop()
 	host.Repeat(ctx, log, func() error {
 		err := k.update(ctx)
-		for ; err == nil && k.wanted.Port.IsOpen() && ctx.Err() == nil; err = k.update(ctx) {
+		for guard.Update(ctx, k.wanted); err == nil && k.wanted.Port.IsOpen() && ctx.Err() == nil; guard.Update(ctx, k.wanted) {
 			time.Sleep(portInterval)
+			err = k.update(ctx)
 		}
 		return err
 	})
@@ -75,7 +80,8 @@ func (k *portKeeper) read() error {
 	o := k.Observe()
 	k.wanted = port.Wanted{Port: saved.WriterPort(), Inner: plan.InnerAddress(o.NodeSettings(), o.Node, saved)}
 	if k.wanted.Port.IsOpen() {
-		k.wanted.ServerPort = serverPort(readOptions(o))
+		all := readOptions(o)
+		k.wanted.ServerPort, k.wanted.Socket = serverPort(all), cmp.Or(all.Get("socket"), mariadb.DefaultSocket)
 	}
 	k.isKnown, k.modified = true, modified
 	return nil

@@ -1,15 +1,16 @@
-package shortwait
+// Package sockdiag reads the state of Galera's TCP connections from the kernel. That needs no answer of the server.
+package sockdiag
 
 import (
 	"context"
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"net"
 	"net/netip"
 	"os"
 	"syscall"
 	"time"
+	"unsafe"
 
 	"golang.org/x/sys/unix"
 )
@@ -23,61 +24,75 @@ const (
 	messageSize, requestSize                = 72, 56 // of struct inet_diag_msg and struct inet_diag_req_v2
 	messagePortsOffset, peerOffset          = 4, 24  // in a message; the local port is before the peer's
 	requestStatesOffset, requestPortsOffset = 4, 8
-	silenceOffset, segmentsOffset           = 52, 152 // tcpi_last_data_recv and tcpi_data_segs_in
+	cookieOffset                            = 44 // in a message
 )
 
 // memberSegments is the number of received packets with data from which a connection counts as that of a member.
 // A failed attempt to connect, a duplicate connection that Galera closes after its handshake, and the connection
-// of isRefusing have fewer. So two agents cannot keep each other busy.
+// of an agent that tests the port have fewer. So two agents cannot keep each other busy.
 const memberSegments = 10
 
-// connection is a TCP connection from or to a port of Galera.
-type connection struct {
-	peer     netip.Addr
-	silence  time.Duration // since the last data from the peer
-	segments uint32        // received packets with data
+// Connection is a TCP connection from or to a port of Galera.
+type Connection struct {
+	Cookie   uint64 // the kernel's number for the socket
+	Peer     netip.Addr
+	Silence  time.Duration // since the last data from the peer
+	Segments uint32        // received packets with data
+
+	SinceSent, SinceAcknowledged time.Duration // since the last data to the peer, and since its last packet of any kind
+	Acknowledged                 uint64        // bytes
+	IsDelivered                  bool          // the peer has acknowledged all that was written
 }
 
 // parseConnection reads a struct inet_diag_msg and its attributes.
-func parseConnection(data []byte) (connection, bool) {
+func parseConnection(data []byte) (Connection, bool) {
 	if len(data) < messageSize {
-		return connection{}, false
+		return Connection{}, false
 	}
-	c := connection{peer: netip.AddrFrom16([16]byte(data[peerOffset:])).Unmap()}
+	c := Connection{Cookie: binary.NativeEndian.Uint64(data[cookieOffset:]), Peer: netip.AddrFrom16([16]byte(data[peerOffset:])).Unmap()}
 	if data[0] == unix.AF_INET {
-		c.peer = netip.AddrFrom4([4]byte(data[peerOffset:]))
+		c.Peer = netip.AddrFrom4([4]byte(data[peerOffset:]))
 	}
 	for rest := data[messageSize:]; len(rest) >= unix.SizeofRtAttr; {
 		size, kind := int(binary.NativeEndian.Uint16(rest)), binary.NativeEndian.Uint16(rest[2:])
 		if size < unix.SizeofRtAttr || size > len(rest) {
 			break
 		}
-		if info := rest[unix.SizeofRtAttr:size]; kind == infoAttribute && len(info) >= segmentsOffset+4 {
-			c.silence = time.Duration(binary.NativeEndian.Uint32(info[silenceOffset:])) * time.Millisecond
-			c.segments = binary.NativeEndian.Uint32(info[segmentsOffset:])
-			return c, true
+		if kind == infoAttribute {
+			return c.withInfo(rest[unix.SizeofRtAttr:size]), true
 		}
 		rest = rest[min((size+3)&^3, len(rest)):]
 	}
-	return connection{}, false
+	return Connection{}, false
 }
 
-// diagSocket is a netlink socket of sock_diag. It does not block, so that Go's network poller waits for it.
-type diagSocket struct {
+// withInfo adds the values of a struct tcp_info, whose size depends on the kernel.
+func (c Connection) withInfo(data []byte) Connection {
+	var info unix.TCPInfo
+	copy(unsafe.Slice((*byte)(unsafe.Pointer(&info)), unix.SizeofTCPInfo), data) //nolint:gosec // the layout is the kernel's
+	c.Silence, c.Segments = time.Duration(info.Last_data_recv)*time.Millisecond, info.Data_segs_in
+	c.SinceSent = time.Duration(info.Last_data_sent) * time.Millisecond
+	c.SinceAcknowledged = time.Duration(info.Last_ack_recv) * time.Millisecond
+	c.Acknowledged, c.IsDelivered = info.Bytes_acked, info.Unacked == 0 && info.Notsent_bytes == 0
+	return c
+}
+
+// Socket is a netlink socket of sock_diag. It does not block, so that Go's network poller waits for it.
+type Socket struct {
 	*os.File
 	buffer []byte
 }
 
-func openDiagSocket() (diagSocket, int, error) {
+func openDiagSocket() (Socket, int, error) {
 	fd, err := unix.Socket(unix.AF_NETLINK, unix.SOCK_RAW|unix.SOCK_CLOEXEC|unix.SOCK_NONBLOCK, unix.NETLINK_SOCK_DIAG)
 	if err != nil {
-		return diagSocket{}, 0, fmt.Errorf("open a socket for sock_diag: %w", err)
+		return Socket{}, 0, fmt.Errorf("open a socket for sock_diag: %w", err)
 	}
-	return diagSocket{os.NewFile(uintptr(fd), "sock_diag"), make([]byte, 8192)}, fd, nil
+	return Socket{os.NewFile(uintptr(fd), "sock_diag"), make([]byte, 8192)}, fd, nil
 }
 
-// receive waits for the next packet, and returns its connections of members. isLast is true at the end of a list.
-func (s diagSocket) receive() (connections []connection, isLast bool, err error) {
+// Receive waits for the next packet, and returns its connections of members. isLast is true at the end of a list.
+func (s Socket) Receive() (connections []Connection, isLast bool, err error) {
 	size, err := s.Read(s.buffer)
 	if err != nil {
 		return nil, false, err
@@ -88,16 +103,16 @@ func (s diagSocket) receive() (connections []connection, isLast bool, err error)
 			return nil, false, errors.New("the kernel does not list TCP connections; load the module tcp_diag")
 		}
 		isLast = m.Header.Type == unix.NLMSG_DONE
-		if c, ok := parseConnection(m.Data); ok && c.segments >= memberSegments {
+		if c, ok := parseConnection(m.Data); ok && c.Segments >= memberSegments {
 			connections = append(connections, c)
 		}
 	}
 	return connections, isLast, err
 }
 
-// subscribe returns a socket that receives each closed TCP connection from or to one of the ports. The kernel
+// Subscribe returns a socket that receives each closed TCP connection from or to one of the ports. The kernel
 // drops all others, so that the connections of clients do not wake the agent.
-func subscribe(ports []uint16) (diagSocket, error) {
+func Subscribe(ports []uint16) (Socket, error) {
 	s, fd, err := openDiagSocket()
 	if err != nil {
 		return s, err
@@ -122,9 +137,8 @@ func subscribe(ports []uint16) (diagSocket, error) {
 	return s, nil
 }
 
-// listSilences returns, for each peer with an open connection from or to one of the ports, the time since its
-// last data.
-func listSilences(ctx context.Context, ports []uint16) (map[netip.Addr]time.Duration, error) {
+// List returns the open connections of members from or to one of the ports.
+func List(ctx context.Context, ports []uint16) ([]Connection, error) {
 	s, _, err := openDiagSocket()
 	if err != nil {
 		return nil, err
@@ -134,24 +148,20 @@ func listSilences(ctx context.Context, ports []uint16) (map[netip.Addr]time.Dura
 	if err := s.SetDeadline(deadline); err != nil {
 		return nil, err
 	}
-	silences := map[netip.Addr]time.Duration{}
+	var all []Connection
 	for _, request := range listRequests(ports) {
 		if _, err := s.Write(request); err != nil {
 			return nil, err
 		}
 		for isLast := false; !isLast; {
-			var connections []connection
-			if connections, isLast, err = s.receive(); err != nil {
+			var connections []Connection
+			if connections, isLast, err = s.Receive(); err != nil {
 				return nil, err
 			}
-			for _, c := range connections {
-				if other, ok := silences[c.peer]; !ok || c.silence < other {
-					silences[c.peer] = c.silence
-				}
-			}
+			all = append(all, connections...)
 		}
 	}
-	return silences, nil
+	return all, nil
 }
 
 // listRequests returns a request for each address family, direction and port. The kernel then skips the
@@ -173,26 +183,4 @@ func listRequests(ports []uint16) (requests [][]byte) {
 		}
 	}
 	return requests
-}
-
-// refusalTimeout limits isRefusing for one port.
-const refusalTimeout = 100 * time.Millisecond
-
-// isRefusing reports whether the machine of a peer answers, but no program listens on the ports. A dying process
-// may close its listening socket last; the kernel then resets the connections that it has accepted meanwhile.
-func isRefusing(ctx context.Context, peer netip.Addr, ports []uint16) bool {
-	for _, port := range ports {
-		dialer := net.Dialer{Deadline: time.Now().Add(refusalTimeout)}
-		conn, err := dialer.DialContext(ctx, "tcp", netip.AddrPortFrom(peer, port).String())
-		if err == nil {
-			if err = conn.SetDeadline(dialer.Deadline); err == nil {
-				_, err = conn.Read(make([]byte, 1))
-			}
-			_ = conn.Close()
-		}
-		if !errors.Is(err, unix.ECONNREFUSED) && !errors.Is(err, unix.ECONNRESET) {
-			return false
-		}
-	}
-	return true
 }

@@ -1,0 +1,68 @@
+package writerport
+
+import (
+	"maps"
+	"net/netip"
+	"slices"
+	"time"
+)
+
+// LongestSilence returns how long the holder serves its port after its peers have last received data from it. No node is excluded
+// sooner: Galera's suspect timeout has at least three keepalive periods, and agents/galera/shortwait keeps this limit.
+func LongestSilence(keepalive time.Duration) time.Duration { return 2 * keepalive }
+
+// Link is the kernel's state of one connection between the server and a peer.
+type Link struct {
+	ID           uint64
+	Peer         netip.Addr
+	Idle         time.Duration // since the last data to the peer, or since its last packet, whichever is longer
+	Acknowledged uint64        // bytes
+	IsDelivered  bool          // the peer has acknowledged all data
+}
+
+// Group is what the server has last reported in a primary view.
+type Group struct {
+	Members            int // with this server
+	Keepalive, Suspect time.Duration
+}
+
+// Contact is the evidence that no successor can serve. The peers exclude a node when they have received nothing from it, and TCP's
+// acknowledgements show what they have received. That also works while DDL blocks a causal read and delays the server's next view.
+type Contact struct {
+	at           time.Time // until then, too many peers had data from this node to form a primary component without it
+	received     map[netip.Addr]time.Time
+	acknowledged map[uint64]uint64 // of each link, at the last reading
+}
+
+// NoteProof records that the node was in the primary component at a time.
+func (c *Contact) NoteProof(at time.Time) {
+	if at.After(c.at) {
+		c.at = at
+	}
+}
+
+// NoteLinks records a reading of all links. After a silence that was long enough for an exclusion, only a proof counts: the peers
+// also acknowledge the data of a node that has missed their writes.
+func (c *Contact) NoteLinks(links []Link, g Group, now time.Time) {
+	acknowledged := map[uint64]uint64{}
+	if c.received == nil {
+		c.received = map[netip.Addr]time.Time{}
+	}
+	for _, l := range links {
+		acknowledged[l.ID] = l.Acknowledged
+		// A peer that receives nothing still sends packets, but they acknowledge no new data.
+		isReceived := l.IsDelivered || l.Acknowledged > c.acknowledged[l.ID]
+		if at := now.Add(-l.Idle); isReceived && at.After(c.received[l.Peer]) {
+			c.received[l.Peer] = at
+		}
+	}
+	c.acknowledged = acknowledged
+	newest := append(slices.Collect(maps.Values(c.received)), now) // this node has its own data
+	slices.SortFunc(newest, func(a, b time.Time) int { return b.Compare(a) })
+	if half := (g.Members + 1) / 2; half >= 1 && half <= len(newest) && newest[half-1].Sub(c.at) < g.Suspect {
+		c.NoteProof(newest[half-1])
+	}
+}
+
+// Until returns the time from which the clients must wait.
+func (c *Contact) Until(g Group) time.Time { return c.at.Add(LongestSilence(g.Keepalive)) }

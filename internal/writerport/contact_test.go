@@ -1,0 +1,90 @@
+package writerport
+
+import (
+	"net/netip"
+	"testing"
+	"time"
+)
+
+const ms = time.Millisecond
+
+// peerState returns the link to a peer at a time after the start; false if there is none.
+type peerState func(at time.Duration) (Link, bool)
+
+// busy always has data on their way, and idle has none.
+func busy(at time.Duration) (Link, bool) { return Link{Acknowledged: uint64(at/ms) + 1}, true }
+func idle(at time.Duration) (Link, bool) {
+	return Link{Idle: at % (100 * ms), Acknowledged: uint64(at/(100*ms)) + 1, IsDelivered: true}, true
+}
+
+// during replaces a busy link from the first second for a time.
+func during(length time.Duration, fault peerState) peerState {
+	return func(at time.Duration) (Link, bool) {
+		if at > time.Second && at < time.Second+length {
+			return fault(at - time.Second)
+		}
+		return busy(at)
+	}
+}
+
+func cut(since time.Duration) (Link, bool) { return Link{Idle: since, Acknowledged: 1001}, true }
+func mute(time.Duration) (Link, bool)      { return Link{Acknowledged: 1001}, true }
+func closed(time.Duration) (Link, bool)    { return Link{}, false }
+func hung(since time.Duration) (Link, bool) {
+	return Link{Idle: since, Acknowledged: 1001, IsDelivered: true}, true
+}
+
+func TestContact(t *testing.T) {
+	const never, lasting = 0, time.Hour
+	lost := during(lasting, cut)
+	for name, c := range map[string]struct {
+		peers       []peerState
+		proof       time.Duration // when a causal read succeeds
+		from, until time.Duration // the clients wait
+	}{
+		"a healthy cluster":           {peers: []peerState{busy, idle}},
+		"a node by itself":            {},
+		"one peer of two is lost":     {peers: []peerState{idle, lost}},
+		"the only peer is lost":       {peers: []peerState{lost}},
+		"two peers of three are lost": {peers: []peerState{busy, lost, lost}},
+		"two peers of four are lost":  {peers: []peerState{busy, idle, lost, lost}},
+
+		"three peers of four are lost": {peers: []peerState{busy, lost, lost, lost}, from: 1200 * ms},
+		"the node is cut off":          {peers: []peerState{lost, lost}, from: 1200 * ms},
+		"the node can only receive":    {peers: []peerState{during(lasting, mute), during(lasting, mute)}, from: 1200 * ms},
+		"the connections are reset":    {peers: []peerState{during(lasting, closed), during(lasting, closed)}, from: 1200 * ms},
+		"the server hangs":             {peers: []peerState{during(lasting, hung), during(lasting, hung)}, from: 1200 * ms},
+
+		"a short silence":        {peers: []peerState{during(400*ms, cut), lost}, from: 1200 * ms, until: 1400 * ms},
+		"the node may have left": {peers: []peerState{during(600*ms, cut), during(600*ms, cut)}, from: 1200 * ms},
+		"it has not left":        {peers: []peerState{during(600*ms, cut), lost}, proof: 2000 * ms, from: 1200 * ms, until: 2000 * ms},
+	} {
+		start, group := time.Unix(1e9, 0), Group{Members: len(c.peers) + 1, Keepalive: 100 * ms, Suspect: 500 * ms}
+		var contact Contact
+		contact.NoteProof(start)
+		var from, until time.Duration
+		for at := time.Duration(0); at < 3*time.Second; at += 50 * ms {
+			var links []Link
+			for i, peer := range c.peers {
+				if l, exists := peer(at); exists {
+					l.ID, l.Peer = uint64(i), netip.AddrFrom4([4]byte{192, 0, 2, byte(i)})
+					links = append(links, l)
+				}
+			}
+			now := start.Add(at)
+			if at == c.proof {
+				contact.NoteProof(now)
+			}
+			contact.NoteLinks(links, group, now)
+			switch isHeld := !now.Before(contact.Until(group)); {
+			case isHeld && from == never:
+				from = at
+			case !isHeld && from != never && until == never:
+				until = at
+			}
+		}
+		if from != c.from || until != c.until {
+			t.Errorf("%s: the clients wait from %v until %v, want from %v until %v", name, from, until, c.from, c.until)
+		}
+	}
+}
