@@ -60,8 +60,10 @@ func testKilledHolder(t *testing.T, f *fixture) {
 }
 
 // testBackupAndRestore restores a dropped table. Some of its rows are only in the backup, and some only in the binary logs.
-func testBackupAndRestore(t *testing.T) {
-	f := startLab(t)
+func testBackupAndRestore(t *testing.T) { startLab(t).checkBackupAndRestore(t) }
+
+func (f *fixture) checkBackupAndRestore(t *testing.T) {
+	t.Helper()
 	f.runSQL(t, "db1", `CREATE DATABASE shop; CREATE TABLE shop.orders (id INT PRIMARY KEY, price INT);
 		INSERT INTO shop.orders SELECT seq, 1 FROM shop.seq_1_to_100`)
 	node := f.prepareBackups(t)

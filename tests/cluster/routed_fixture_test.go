@@ -64,6 +64,11 @@ func (f *fixture) proxyCluster() string {
 	if !f.IsRouted() {
 		return lab.FloatingIP
 	}
+	return nodeAddresses()
+}
+
+// nodeAddresses returns the value of --cluster with which a proxy uses the writer port.
+func nodeAddresses() string {
 	var addresses []string
 	for _, n := range lab.Nodes() {
 		addresses = append(addresses, n.Address)

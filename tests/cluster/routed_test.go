@@ -17,7 +17,7 @@ import (
 func testRouted(t *testing.T) {
 	f := useRoutedLab(t)
 	var rebooted string // the step successor saves a power cut if an earlier step has made one
-	for _, s := range []step{
+	f.runRoutedSteps(t, []step{
 		{"status", testRoutedStatus},
 		{"planned-move", testRoutedMove},
 		{"flush-ruleset", testFlushedRuleset},
@@ -26,7 +26,13 @@ func testRouted(t *testing.T) {
 		{"power-cut", func(t *testing.T, f *fixture) { rebooted = f.cutPowerBehindProxy(t) }},
 		{"successor", func(t *testing.T, f *fixture) { testRebootedSuccessor(t, f, rebooted) }},
 		{"cut-off-with-proxy", testHolderCutOffWithProxy},
-	} {
+	})
+}
+
+// runRoutedSteps runs each step as a subtest, and repairs the cluster after a failed one.
+func (f *fixture) runRoutedSteps(t *testing.T, steps []step) {
+	t.Helper()
+	for _, s := range steps {
 		result := runTimed(t, s.name, func(t *testing.T) {
 			defer f.saveLogs(t, "routed-"+s.name)
 			defer f.logComponents(t)

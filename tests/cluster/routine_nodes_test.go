@@ -61,6 +61,31 @@ func (f *fixture) prepareMachine(t *testing.T, node string, settings map[string]
 	}
 }
 
+// prepareSpare creates the machine of db4, and writes it into the settings of all four nodes.
+func (f *fixture) prepareSpare(t *testing.T) {
+	t.Helper()
+	added := lab.Spare()
+	if err := f.CreateMachine(t.Context(), added.Name); err != nil {
+		t.Fatal(err)
+	}
+	var nodes []string
+	for _, n := range append(lab.Nodes(), added) {
+		nodes = append(nodes, n.Name+"="+n.Address)
+	}
+	settings := clusterSettings()
+	settings["NODES"] = strings.Join(nodes, " ")
+	settings["FENCE_OPTIONS_"+added.Name] = "systems_uri=/redfish/v1/Systems/" + added.Name
+	f.prepareMachine(t, added.Name, settings)
+	for _, node := range lab.NodeNames() {
+		if err := f.Configure(t.Context(), node, settings); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+// unlistSpare is a shell script that deletes db4 from the settings of a node.
+const unlistSpare = "sed -i -e /^FENCE_OPTIONS_db4=/d -e 's/ db4=[0-9.]*//' " + settingsFile
+
 // addNode adds db4 to the cluster as its fourth node. script is runOnce or runWithKills. When the
 // test ends, the machine is removed, and the lab is replaced if the cluster still has four nodes.
 func (f *fixture) addNode(t *testing.T, script string) {
@@ -78,22 +103,7 @@ func (f *fixture) addNode(t *testing.T, script string) {
 		}
 	})
 	f.measurePlannedMove(t)
-	if err := f.CreateMachine(t.Context(), added.Name); err != nil {
-		t.Fatal(err)
-	}
-	var nodes []string
-	for _, n := range append(lab.Nodes(), added) {
-		nodes = append(nodes, n.Name+"="+n.Address)
-	}
-	settings := clusterSettings()
-	settings["NODES"] = strings.Join(nodes, " ")
-	settings["FENCE_OPTIONS_"+added.Name] = "systems_uri=/redfish/v1/Systems/" + added.Name
-	f.prepareMachine(t, added.Name, settings)
-	for _, node := range lab.NodeNames() {
-		if err := f.Configure(t.Context(), node, settings); err != nil {
-			t.Fatal(err)
-		}
-	}
+	f.prepareSpare(t)
 	before, neededBefore, begin := f.serverStartIDs(t), f.needsRestart(t), time.Now()
 	f.runNodesGuide(t, script, addBlock, added.Name, added.Name)
 	if script == runWithKills {
@@ -153,7 +163,7 @@ func (f *fixture) removeNode(t *testing.T, script string, where ...string) {
 	t.Helper()
 	removed := lab.Spare().Name
 	for _, node := range where {
-		f.run(t, node, "sed", "-i", "-e", "/^FENCE_OPTIONS_"+removed+"=/d", "-e", "s/ "+removed+"=[0-9.]*//", "/etc/holdfast/cluster.conf")
+		f.run(t, node, "sh", "-ec", unlistSpare)
 	}
 	maxMoves := 0
 	if holder, _ := f.holder(t); holder == removed {

@@ -56,8 +56,7 @@ func (r replicaLab) setUpReplica(t *testing.T, holder string) {
 
 func testReplica(t *testing.T, f *fixture) {
 	r := f.bootReplica(t)
-	f.runSQL(t, "db1", `CREATE TABLE app.log (id INT AUTO_INCREMENT PRIMARY KEY, note TEXT, f FLOAT DEFAULT 1.2345678); CREATE SEQUENCE app.numbers NOCACHE;
-		CREATE USER writer IDENTIFIED BY 'writer'; GRANT ALL ON app.* TO writer`)
+	f.runSQL(t, "db1", createLogTable+"; CREATE SEQUENCE app.numbers NOCACHE")
 	for _, step := range []struct {
 		name string
 		run  func(*testing.T)
@@ -72,15 +71,27 @@ func testReplica(t *testing.T, f *fixture) {
 }
 
 const (
-	writerClient  = "mariadb --host=" + lab.FloatingIP + " --user=writer --password=writer --skip-ssl --connect-timeout=1 app"
 	insertLog     = "INSERT INTO app.log (note) VALUES (UUID());"
 	failingDDL    = `for i in 1 2; do ! mariadb -e 'DROP TABLE app.nothing' || exit 1; done`
 	loggedLocally = "DROP TRIGGER IF EXISTS app.nosuch; BEGIN; DO NEXTVAL(app.numbers); ROLLBACK;"
 )
 
-// startWriter repeats statements through the floating IP until compare.
+// createLogTable creates the table that the replica must get, and the account that writes to it.
+const createLogTable = `CREATE TABLE app.log (id INT AUTO_INCREMENT PRIMARY KEY, note TEXT, f FLOAT DEFAULT 1.2345678);
+	CREATE USER writer IDENTIFIED BY 'writer'; GRANT ALL ON app.* TO writer`
+
+// source returns the host at whose port 3306 the replica reaches the holder. A routed lab needs startHAProxy for that.
+func (r replicaLab) source() string {
+	if r.IsRouted() {
+		return lab.Outside
+	}
+	return lab.FloatingIP
+}
+
+// startWriter repeats statements on the holder until compare.
 func (r replicaLab) startWriter(t *testing.T, statements string) {
 	t.Helper()
+	writerClient := "mariadb --host=" + r.source() + " --user=writer --password=writer --skip-ssl --connect-timeout=1 app"
 	r.run(t, r.replica, "systemd-run", "--quiet", "--collect", "--unit=writer", "sh", "-c",
 		"while sleep 0.1; do yes '"+statements+" DO SLEEP(0.02);' | timeout 10 "+writerClient+" >/dev/null 2>&1; done")
 }
@@ -94,7 +105,7 @@ func (r replicaLab) replicaStatus(ctx context.Context) string {
 // waitReplica waits until the replica has a row that is written now.
 func (r replicaLab) waitReplica(t *testing.T) {
 	t.Helper()
-	r.waitService(t, "db1", "for the replica")
+	r.waitServiceAt(t, "db1", r.source(), "for the replica")
 	holder, _ := r.holder(t)
 	id := r.runSQL(t, holder, insertLog+"SELECT LAST_INSERT_ID()")
 	waitUntil(t, r.timeout, "the row "+id+" on the replica", func(ctx context.Context) (string, bool) {

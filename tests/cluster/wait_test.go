@@ -28,9 +28,15 @@ func (f *fixture) holder(t *testing.T) (holder string, others []string) {
 // completes the message after a timeout, like "after a failover".
 func (f *fixture) waitService(t *testing.T, from, when string) {
 	t.Helper()
-	waitUntil(t, f.timeout, "a successful write through the floating IP "+when, func(ctx context.Context) (string, bool) {
+	f.waitServiceAt(t, from, lab.FloatingIP, when)
+}
+
+// waitServiceAt is waitService for another host than the floating IP.
+func (f *fixture) waitServiceAt(t *testing.T, from, host, when string) {
+	t.Helper()
+	waitUntil(t, f.timeout, "a successful write through "+host+" "+when, func(ctx context.Context) (string, bool) {
 		// By default, the client of Debian 13 requires TLS, which a server of Debian 12 does not have.
-		out, err := f.Exec(ctx, from, "timeout", "5", "mariadb", "--host="+lab.FloatingIP, "--user=chaos", "--password="+chaosPassword,
+		out, err := f.Exec(ctx, from, "timeout", "5", "mariadb", "--host="+host, "--user=chaos", "--password="+chaosPassword,
 			"--skip-ssl", "--connect-timeout=2", "-e", "REPLACE INTO chaos.pulse VALUES (1, NOW(6))")
 		if err != nil {
 			s, _ := f.readStatus(ctx, from)
