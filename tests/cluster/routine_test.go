@@ -52,6 +52,7 @@ func routineCases() []routineCase {
 		plannedMoveCases(),
 		oneWriterCases(),
 		haproxyCases(),
+		writerPortCases(),
 		verdictCases(),
 		certificateCases(),
 		secretCases(),

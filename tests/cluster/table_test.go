@@ -30,6 +30,7 @@ func table() []row {
 		scenario("migrate-absent-keys", long, testMigrateAbsentKeys),
 		scenario("migrate-old-values", long, testMigrateOldValues),
 		scenario("routed", long, testRouted),
+		scenario("routed-operations", long, testRoutedOperations),
 		scenario("production", long, testProduction),
 		scenario("first-application", long, testFirstApplication),
 		scenario("old-cluster-sizes", long, testOldClusterGetsSizes),
