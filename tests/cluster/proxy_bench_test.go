@@ -47,7 +47,7 @@ type proxyBench struct {
 func testProxyBench(t *testing.T) {
 	b := proxyBench{newRoutineFixture(t, 1), t.TempDir()}
 	b.startProxy(t, proxyAddress, "--metrics", proxyMetricsAddress)
-	b.startTCPProxy(t)
+	b.startHAProxyWith(t, " server vip "+lab.FloatingIP+":3306\n")
 	b.createClientCertificate(t)
 	b.runOnHolder(t, "CREATE OR REPLACE DATABASE app_bench")
 	if out, err := b.sysbench(t, plainRoute, "oltp_read_write", "prepare").CombinedOutput(); err != nil {
@@ -87,12 +87,12 @@ func testProxyBench(t *testing.T) {
 	publish(t, "proxy", "bench-proxy", "\n"+table+"\n")
 }
 
-// startTCPProxy runs HAProxy in TCP mode in front of the floating IP, until the test ends.
-func (b proxyBench) startTCPProxy(t *testing.T) {
+// startHAProxyWith runs HAProxy in TCP mode with some lines for its servers, until the test ends.
+func (b proxyBench) startHAProxyWith(t *testing.T, servers string) {
 	t.Helper()
 	config := filepath.Join(b.dir, "haproxy.cfg")
 	must(t, os.WriteFile(config, fmt.Appendf(nil, "global\n maxconn 100\nlisten mariadb\n mode tcp\n bind 127.0.0.1:%s\n"+
-		" timeout connect 5s\n timeout client 1m\n timeout server 1m\n server vip %s:3306\n", haproxyPort, lab.FloatingIP), 0o600))
+		" timeout connect 5s\n timeout client 1m\n timeout server 1m\n%s", haproxyPort, servers), 0o600))
 	cmd := b.Client(t.Context(), "/usr/sbin/haproxy", "-db", "-f", config)
 	cmd.Stderr = t.Output()
 	must(t, cmd.Start())

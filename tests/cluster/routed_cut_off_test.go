@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -207,6 +206,7 @@ func testHolderCutOffWithoutProxy(t *testing.T, f *fixture) {
 				return err
 			}
 			runAtEnd(t, heal)
+			began := time.Now()
 			f.run(t, holder, "nft", fmt.Sprintf(`table inet cut {
 				chain input { type filter hook input priority 0; tcp dport 4567 %[1]s; tcp sport 4567 %[1]s; }
 				chain output { type filter hook output priority 0; tcp dport 4567 %[2]s; tcp sport 4567 %[2]s; }
@@ -218,9 +218,10 @@ func testHolderCutOffWithoutProxy(t *testing.T, f *fixture) {
 			if len(minority.oldReads) > 0 {
 				t.Errorf("%d old reads, first %s", len(minority.oldReads), minority.oldReads[0])
 			}
-			if log := f.run(t, holder, "journalctl", "--unit=holdfast-cluster", "--since=-1min"); !strings.Contains(log, "writer port wait") {
-				t.Errorf("%s has not held its clients:\n%s", holder, log)
-			}
+			waitUntil(t, f.timeout, holder+" to log that it has held its clients", func(ctx context.Context) (string, bool) {
+				log, _ := f.Exec(ctx, holder, "journalctl", "--unit=holdfast-cluster", fmt.Sprintf("--since=@%d", began.Unix()))
+				return log, strings.Contains(log, "the clients of the writer port have waited")
+			})
 			must(t, heal(t.Context()))
 		})
 	}
@@ -231,9 +232,7 @@ func testHolderCutOffWithoutProxy(t *testing.T, f *fixture) {
 func (f *fixture) openWriterPort(t *testing.T, node string) *sql.DB {
 	t.Helper()
 	f.createProxyAccount(t)
-	nodes := lab.Nodes()
-	address := nodes[slices.IndexFunc(nodes, func(n lab.Node) bool { return n.Name == node })].Address
-	db := f.openOutside(t, net.JoinHostPort(address, lab.WriterPort), proxyUser)
+	db := f.openOutside(t, net.JoinHostPort(nodeAddress(node), lab.WriterPort), proxyUser)
 	t.Cleanup(func() { db.Close() })
 	return db
 }

@@ -1,6 +1,7 @@
 package port
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -68,13 +69,14 @@ func hasAddress(ip netip.Addr) bool {
 
 func (g *Guard) run(ctx context.Context, p writerport.Port, server *serverWatch) {
 	var contact writerport.Contact
-	var isHeld bool
+	var heldSince time.Time // zero without a hold
 	var lastProblem string
 	for pause := time.Duration(0); ; {
 		select {
 		case <-ctx.Done():
-			if isHeld && !hasAddress(p.Target) { // if only the service ends, the hold lasts until the next one runs
+			if !heldSince.IsZero() && !hasAddress(p.Target) { // if only the service ends, the hold lasts until the next one runs
 				_ = hold(p, false) // it also ends by itself
+				g.logHold(heldSince)
 			}
 			return
 		case <-time.After(pause):
@@ -90,18 +92,21 @@ func (g *Guard) run(ctx context.Context, p writerport.Port, server *serverWatch)
 			contact.NoteProof(now)
 		}
 		contact.NoteLinks(links, report.Group, now)
-		left := time.Until(contact.Until(report.Group))
-		if pause = writerport.LongestSilence(report.Keepalive) / 3; left > 0 {
-			pause = min(pause, left)
-		} else {
-			pause = min(pause, holdTime/2)
+		until := contact.Until(report.Group)
+		pause = min(writerport.LongestSilence(report.Keepalive)/3, holdTime/2)
+		switch {
+		case !now.Before(until):
+			heldSince, err = cmp.Or(heldSince, now), errors.Join(err, hold(p, true))
 			server.requestProof()
-		}
-		if mustHold := left <= 0; mustHold || isHeld {
-			if err = errors.Join(err, hold(p, mustHold)); mustHold != isHeld {
-				go g.logHold(mustHold) // the journal may wait for a disk
+		case !heldSince.IsZero():
+			err = errors.Join(err, hold(p, false))
+			if now.Sub(heldSince) > report.Suspect { // a busy server has many short ones
+				go g.logHold(heldSince) // the journal may wait for a disk
 			}
-			isHeld = mustHold
+			heldSince = time.Time{}
+			fallthrough
+		default:
+			pause = min(pause, time.Until(until))
 		}
 		if err != nil && err.Error() != lastProblem && ctx.Err() == nil {
 			lastProblem = err.Error()
@@ -110,12 +115,9 @@ func (g *Guard) run(ctx context.Context, p writerport.Port, server *serverWatch)
 	}
 }
 
-func (g *Guard) logHold(isHeld bool) {
-	if isHeld {
-		fmt.Fprintln(g.Log, "the peers do not acknowledge the data of the server, so the clients of the writer port wait")
-	} else {
-		fmt.Fprintln(g.Log, "the server is in contact with its peers, and the clients of the writer port go on")
-	}
+func (g *Guard) logHold(since time.Time) {
+	fmt.Fprintf(g.Log, "the clients of the writer port have waited for %.1f s, because the peers did not acknowledge the data of the server\n",
+		time.Since(since).Seconds())
 }
 
 func listLinks(ctx context.Context, galeraPort uint16) ([]writerport.Link, error) {
