@@ -136,7 +136,7 @@ func forgetRun(err error) error {
 // finishedRun returns the log of an earlier run that has outlasted its action. found is false if there is none, if the run
 // has not ended, or if the data have changed since.
 func (h Helper) finishedRun(ctx context.Context, r dataReader) (log string, found bool) {
-	output, log, err := helperResult("done")
+	output, log, err := helperResult(jobDone)
 	if err != nil {
 		return "", false
 	}
@@ -179,20 +179,26 @@ func (s *Service) runHelper(wait context.Context, options Options, p helperProgr
 	if err != nil {
 		return "", "", err
 	}
-	conn, err := s.connect(ctx)
+	signal, isRepeated := make(chan string, 1), false
+	err = s.call(ctx, func(conn *dbus.Conn) error {
+		_, err := conn.StartTransientUnitContext(ctx, helperUnit, replaceJobs, p.unitProperties(u, options), signal)
+		if isRepeated && isAnswer(err, "UnitExists") { // the lost request has started it
+			return nil
+		}
+		isRepeated = true
+		return err
+	})
 	if err != nil {
-		return "", "", err
-	}
-	result := make(chan string, 1)
-	if _, err := conn.StartTransientUnitContext(ctx, helperUnit, replaceJobs, p.unitProperties(u, options), result); err != nil {
 		return "", "", fmt.Errorf("start %s: %w", helperUnit, err)
 	}
-	select {
-	case r := <-result:
-		return helperResult(r)
-	case <-wait.Done():
-		return "", "", fmt.Errorf("%w: %w", ErrStillRunning, wait.Err())
+	result, err := s.awaitJob(wait, helperUnit, signal, nil)
+	if err != nil {
+		return "", "", fmt.Errorf("%w: %w", ErrStillRunning, err)
 	}
+	if result == jobEnded { // systemd has unloaded the unit, so only the output counts, as for a run that outlasts its action
+		result = jobDone
+	}
+	return helperResult(result)
 }
 
 // unitProperties returns the properties of the transient unit that runs the program like
@@ -232,7 +238,7 @@ func helperResult(result string) (output, log string, err error) {
 	if outErr != nil || logErr != nil {
 		return "", "", fmt.Errorf("read the output of %s: %w, %w", helperUnit, outErr, logErr)
 	}
-	if result != "done" {
+	if result != jobDone {
 		return string(out), string(errors), fmt.Errorf("%s failed (systemd job result: %s); see %s", helperUnit, result, helperLog)
 	}
 	return string(out), string(errors), nil
@@ -252,15 +258,11 @@ func (h Helper) IsHelperRunning(ctx context.Context) (bool, error) {
 
 // activeState returns the ActiveState of a unit, like "active" or "failed".
 func (s *Service) activeState(ctx context.Context, unit string) (string, error) {
-	conn, err := s.connect(ctx)
-	if err != nil {
-		return "", err
-	}
-	prop, err := conn.GetUnitPropertyContext(ctx, unit, "ActiveState")
+	value, err := s.unitProperty(ctx, unit, "ActiveState")
 	if err != nil {
 		return "", fmt.Errorf("read the state of %s: %w", unit, err)
 	}
-	state, _ := prop.Value.Value().(string)
+	state, _ := value.(string)
 	return state, nil
 }
 
@@ -271,22 +273,14 @@ func (s *Service) stopHelper(ctx context.Context) error {
 	if err != nil || !runs {
 		return err
 	}
-	conn, err := s.connect(ctx)
-	if err != nil {
-		return err
-	}
 	// A server that recovers its data ignores the SIGTERM of a stop job.
-	_ = conn.KillUnitWithTarget(ctx, helperUnit, dbus.All, int32(syscall.SIGKILL))
-	result := make(chan string, 1)
-	if _, err := conn.StopUnitContext(ctx, helperUnit, replaceJobs, result); isUnitUnloaded(err) {
-		return nil // it has ended
-	} else if err != nil {
+	_ = s.kill(ctx, helperUnit, syscall.SIGKILL)
+	signal := make(chan string, 1)
+	if err = s.requestStop(ctx, helperUnit, signal); err == nil {
+		_, err = s.awaitJob(ctx, helperUnit, signal, nil)
+	}
+	if err != nil && !isUnitUnloaded(err) { // an unloaded unit has ended
 		return fmt.Errorf("stop %s: %w", helperUnit, err)
 	}
-	select {
-	case <-result:
-		return nil
-	case <-ctx.Done():
-		return fmt.Errorf("stop %s: %w", helperUnit, ctx.Err())
-	}
+	return nil
 }

@@ -9,10 +9,10 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"sync"
 	"time"
 
 	"github.com/coreos/go-systemd/v22/dbus"
-	godbus "github.com/godbus/dbus/v5"
 
 	"holdfast/agents/galera/files"
 	"holdfast/agents/galera/host"
@@ -35,25 +35,9 @@ type Service struct {
 	Datadir, PIDFile string // of the server
 	RedoLogDir       string // of InnoDB
 
-	started time.Time // when Start was called
-	conn    *dbus.Conn
-}
-
-// connect returns the connection to systemd, which it opens at the first call. ctx limits only the
-// opening: the clean-up after the action's deadline also needs the connection.
-func (s *Service) connect(ctx context.Context) (*dbus.Conn, error) {
-	if s.conn != nil {
-		return s.conn, nil
-	}
-	life, cancel := context.WithCancel(context.WithoutCancel(ctx))
-	stop := context.AfterFunc(ctx, cancel) // ctx only limits the connecting
-	conn, err := dbus.NewWithContext(life)
-	if !stop() || err != nil {
-		cancel()
-		return nil, fmt.Errorf("connect to systemd: %w", errors.Join(err, ctx.Err()))
-	}
-	s.conn = conn // the end of the process closes it
-	return conn, nil
+	started    time.Time // when Start was called
+	connecting sync.Mutex
+	conn       *dbus.Conn
 }
 
 // Prepare must succeed before Start. It installs the drop-ins of mariadb.service and kills a helper
@@ -123,11 +107,7 @@ func (s *Service) Release(ctx context.Context) (wait func() error, err error) {
 
 // reloadSystemd makes systemd read its configuration again (systemctl daemon-reload).
 func (s *Service) reloadSystemd(ctx context.Context) error {
-	conn, err := s.connect(ctx)
-	if err != nil {
-		return err
-	}
-	if err := conn.ReloadContext(ctx); err != nil {
+	if err := s.call(ctx, func(conn *dbus.Conn) error { return conn.ReloadContext(ctx) }); err != nil {
 		return fmt.Errorf("reload the configuration of systemd: %w", err)
 	}
 	return nil
@@ -137,23 +117,30 @@ func (s *Service) reloadSystemd(ctx context.Context) error {
 // it calls onStatus regularly with the server's status text. If onStatus returns an error or ctx ends,
 // Start returns an error, but the server continues to start.
 func (s *Service) Start(ctx context.Context, options Options, start StartOptions, onStatus func(context.Context, string) error) error {
-	conn, err := s.connect(ctx)
-	if err != nil {
-		return err
-	}
 	if err := writeStartOptions(options, start); err != nil {
 		return err
 	}
-	_ = conn.ResetFailedUnitContext(ctx, unitName) // resets the start limit
 	s.started = time.Now()
 	result := make(chan string, 1)
-	// Start, not restart: the options must never reach a server that already runs.
-	if _, err := conn.StartUnitContext(ctx, unitName, replaceJobs, result); err != nil {
+	err := s.call(ctx, func(conn *dbus.Conn) error {
+		if _, err := os.Stat(startOptionsFile); errors.Is(err, os.ErrNotExist) { // the start of a lost request has ended
+			return nil
+		}
+		_ = conn.ResetFailedUnitContext(ctx, unitName) // resets the start limit
+		// Start, not restart: the options must never reach a server that already runs.
+		_, err := conn.StartUnitContext(ctx, unitName, replaceJobs, result)
+		return err
+	})
+	if err != nil {
 		return errors.Join(fmt.Errorf("start %s: %w", unitName, err), deleteStartOptions(), deleteClosure())
 	}
 	// The start of a server that receives its data can outlast this call. The unit deletes the
 	// options when the server is ready or has failed: until then they keep debian-start away.
-	return s.awaitStart(ctx, result, onStatus)
+	r, err := s.awaitStartJob(ctx, result, onStatus)
+	if err == nil && r != jobDone {
+		return errors.Join(fmt.Errorf("mariadb.service failed to start (%s); see journalctl -u mariadb", r), deleteStartOptions())
+	}
+	return err
 }
 
 // Started returns when the last server was started; zero if this is unknown.
@@ -165,39 +152,35 @@ func (s *Service) Started(ctx context.Context) time.Time {
 	return state.Started
 }
 
-// awaitStart waits for the result of the start job. It calls onStatus regularly with the server's
+// awaitStartJob returns the result of the start job. It calls onStatus regularly with the server's
 // status text. An error of onStatus ends the wait, but not the start.
-func (s *Service) awaitStart(ctx context.Context, result <-chan string, onStatus func(context.Context, string) error) error {
-	tick := time.NewTicker(startPollInterval)
-	defer tick.Stop()
+func (s *Service) awaitStartJob(ctx context.Context, signal <-chan string, onStatus func(context.Context, string) error) (string, error) {
 	status := "no status reported"
-	for {
-		select {
-		case r := <-result:
-			if r != "done" {
-				return errors.Join(fmt.Errorf("mariadb.service failed to start (%s); see journalctl -u mariadb", r), deleteStartOptions())
-			}
-			return nil
-		case <-ctx.Done():
-			return fmt.Errorf("mariadb.service was not ready in time (%s): %w", status, ctx.Err())
-		case <-tick.C:
-			if st, err := s.State(ctx); err == nil && st.StatusText != "" {
-				status = st.StatusText
-			}
-			if err := onStatus(ctx, status); err != nil {
-				return err
-			}
+	var statusErr error
+	result, err := s.awaitJob(ctx, unitName, signal, func() error {
+		if st, err := s.State(ctx); err == nil && st.StatusText != "" {
+			status = st.StatusText
 		}
+		statusErr = onStatus(ctx, status)
+		return statusErr
+	})
+	if err != nil && statusErr == nil {
+		return "", fmt.Errorf("mariadb.service was not ready in time (%s): %w", status, err)
 	}
+	if result != jobEnded {
+		return result, err
+	}
+	state, err := s.State(ctx)
+	if state.Active == "active" {
+		return jobDone, nil
+	}
+	return state.Active, err
 }
 
 // isUnitUnloaded reports whether err means that systemd has unloaded the unit. It unloads an
 // inactive unit that no other unit refers to, and a signal does not load it again (systemd.unit(5),
 // CollectMode=; org.freedesktop.systemd1(5), KillUnit).
-func isUnitUnloaded(err error) bool {
-	answer := godbus.Error{}
-	return errors.As(err, &answer) && answer.Name == "org.freedesktop.systemd1.NoSuchUnit"
-}
+func isUnitUnloaded(err error) bool { return isAnswer(err, "NoSuchUnit") }
 
 // BlockedThreads returns the server's threads that wait for a disk; none if no server runs.
 func (s *Service) BlockedThreads() process.BlockedThreads {
@@ -250,10 +233,6 @@ func (s *Service) LacksArbitrator(ctx context.Context) bool {
 // StartArbitrator saves the settings and requests the start of the arbitrator, which votes for this
 // node while its server is down. It does not wait for the start.
 func (s *Service) StartArbitrator(ctx context.Context, settings arbitrator.Settings) error {
-	conn, err := s.connect(ctx)
-	if err != nil {
-		return err
-	}
 	content, err := settings.Encode()
 	if err != nil {
 		return err
@@ -261,5 +240,5 @@ func (s *Service) StartArbitrator(ctx context.Context, settings arbitrator.Setti
 	if err := files.WriteRunFile(arbitrator.SettingsPath, content); err != nil {
 		return fmt.Errorf("write the arbitrator's settings: %w", err)
 	}
-	return arbitrator.Start(ctx, conn)
+	return s.call(ctx, func(conn *dbus.Conn) error { return arbitrator.Start(ctx, conn) })
 }

@@ -103,7 +103,7 @@ func (s *Service) stopUnit(ctx context.Context, o StopOptions, state UnitState) 
 		return result, fmt.Errorf("kill %s: %w", unitName, err)
 	}
 	// systemd does not notice the end of processes in a frozen unit.
-	_ = s.conn.ThawUnit(ctx, unitName) // after an error, pollUntil fails too
+	_ = s.call(ctx, func(conn *dbus.Conn) error { return conn.ThawUnit(ctx, unitName) }) // after an error, pollUntil fails too
 	done, err = pollUntil(ctx, time.Hour, isDone)
 	switch {
 	case err != nil || done:
@@ -119,7 +119,7 @@ func (s *Service) stopUnit(ctx context.Context, o StopOptions, state UnitState) 
 func (s *Service) hasUnitEnded(ctx context.Context) (bool, error) {
 	st, err := s.State(ctx)
 	if err == nil && st.IsRestarting {
-		_, err = s.conn.StopUnitContext(ctx, unitName, replaceJobs, nil)
+		err = s.requestStop(ctx, unitName, nil)
 	}
 	return err == nil && st.IsDown(), err
 }
@@ -154,11 +154,22 @@ func (s *Service) AwaitStop(ctx context.Context, pid int) error {
 // signalUnit sends a signal to all processes of the unit. It is no error if the unit has already
 // ended.
 func (s *Service) signalUnit(ctx context.Context, sig syscall.Signal) error {
-	err := s.conn.KillUnitWithTarget(ctx, unitName, dbus.All, int32(sig))
+	err := s.kill(ctx, unitName, sig)
 	if isUnitUnloaded(err) {
 		return nil
 	}
 	return err
+}
+
+func (s *Service) kill(ctx context.Context, unit string, sig syscall.Signal) error {
+	return s.call(ctx, func(conn *dbus.Conn) error { return conn.KillUnitWithTarget(ctx, unit, dbus.All, int32(sig)) })
+}
+
+func (s *Service) requestStop(ctx context.Context, unit string, result chan<- string) error {
+	return s.call(ctx, func(conn *dbus.Conn) error {
+		_, err := conn.StopUnitContext(ctx, unit, replaceJobs, result)
+		return err
+	})
 }
 
 // stopStray stops a server that uses datadir although mariadb.service is down. It kills the server

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/coreos/go-systemd/v22/dbus"
+
 	"holdfast/agents/internal/process"
 	"holdfast/internal/mariadb/options"
 )
@@ -39,11 +41,11 @@ func (s *Service) State(ctx context.Context) (UnitState, error) {
 
 // readUnit reads the properties of mariadb.service from systemd.
 func (s *Service) readUnit(ctx context.Context) (unit, error) {
-	conn, err := s.connect(ctx)
-	if err != nil {
-		return unit{}, err
-	}
-	properties, err := conn.GetAllPropertiesContext(ctx, unitName)
+	var properties map[string]any
+	err := s.call(ctx, func(conn *dbus.Conn) (err error) {
+		properties, err = conn.GetAllPropertiesContext(ctx, unitName)
+		return err
+	})
 	if err != nil {
 		return unit{}, fmt.Errorf("read the state of %s: %w", unitName, err)
 	}
