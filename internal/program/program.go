@@ -69,6 +69,10 @@ func (p Program) Prepare(ctx context.Context) *exec.Cmd {
 
 // Run runs a program until it ends, and returns its output, also if the program fails. When ctx ends, it stops the program.
 func (p Program) Run(ctx context.Context) (string, error) {
+	return p.runRepeated(ctx, func() (string, error) { return p.runOnce(ctx) })
+}
+
+func (p Program) runOnce(ctx context.Context) (string, error) {
 	var stdout, stderr strings.Builder
 	p.Stdout = cmp.Or[io.Writer](p.Stdout, &stdout)
 	if p.Stderr != nil {

@@ -35,6 +35,10 @@ type Runner struct {
 // Run runs a program until it ends, and returns its output, also if the program fails. When ctx
 // ends, it stops the program.
 func (r Runner) Run(ctx context.Context, p Program) (string, error) {
+	return p.runRepeated(ctx, func() (string, error) { return r.runOnce(ctx, p) })
+}
+
+func (r Runner) runOnce(ctx context.Context, p Program) (string, error) {
 	cmd := r.Prepare(ctx, p)
 	var stdout bytes.Buffer
 	stderr := &LineWriter{onLine: p.OnLine}
