@@ -72,7 +72,9 @@ func (m Machine) Observe() *state.Observation {
 func (Machine) Now() time.Time { return time.Now() }
 
 // Run implements [state.Source]. The output is in English.
-func (Machine) Run(c state.Command) state.Result {
+func (Machine) Run(c state.Command) state.Result { return repeatLost(c, runOnce) }
+
+func runOnce(c state.Command) state.Result {
 	var stdout, stderr bytes.Buffer
 	c.Env = append([]string{"LC_ALL=C.UTF-8", "LANGUAGE="}, c.Env...)
 	status, err := execute(c, readTimeout, program.Program{Stdout: &stdout, Stderr: &stderr})

@@ -195,7 +195,7 @@ const busyLimit = 5 * time.Minute
 // changeWhenFree runs the command of a step, and repeats it while it is busy.
 func (r *Runner) changeWhenFree(ctx context.Context, s step.Step) state.Result {
 	for begin, isFirst := time.Now(), true; ; isFirst = false {
-		result := r.change(s.Command)
+		result := repeatLost(s.Command, r.change)
 		if result.OK() || s.Busy == "" || !strings.Contains(result.Stdout, s.Busy) || time.Since(begin) > busyLimit {
 			return result
 		}
