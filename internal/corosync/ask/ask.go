@@ -6,8 +6,8 @@ import (
 	"context"
 	"crypto/rand"
 	"encoding/json"
+	"errors"
 	"slices"
-	"sync"
 	"time"
 
 	"holdfast/internal/corosync"
@@ -16,12 +16,14 @@ import (
 // Group is the name of a process group. A process can be a member only once, so it cannot both ask and serve.
 type Group string
 
-const (
-	// largestAnswer leaves room below the 1 MB that Corosync accepts in one message.
-	largestAnswer = 900 << 10
-	// SendTimeout limits the joining of a group, and the sending of one message.
-	SendTimeout = 10 * time.Second
-)
+// SendTimeout limits the joining of a group, and the sending of one message.
+const SendTimeout = 10 * time.Second
+
+// Conn is the membership in a group, such as a [corosync.Group].
+type Conn interface {
+	Send(ctx context.Context, payload []byte) error
+	Next(ctx context.Context) (corosync.GroupEvent, error)
+}
 
 // Message is a question or an answer. Nodes of different releases read it, so fields are only added.
 type Message struct {
@@ -29,10 +31,13 @@ type Message struct {
 	Question string          `json:"question,omitempty"`
 	Asker    string          `json:"asker,omitempty"` // the name of its node
 	Answer   json.RawMessage `json:"answer,omitempty"`
+	// For release 0.3, a message with one of these fields is that of a node without an answer.
+	Compressed []byte `json:"gzip,omitempty"`    // an answer that is too large for Answer
+	Failure    string `json:"failure,omitempty"` // why the node has no answer
 }
 
 // Send sends a message to all members of a group.
-func Send(ctx context.Context, g corosync.Group, m Message) error {
+func Send(ctx context.Context, g Conn, m Message) error {
 	payload, err := json.Marshal(m)
 	if err != nil {
 		return err
@@ -44,18 +49,24 @@ func Send(ctx context.Context, g corosync.Group, m Message) error {
 
 // Ask returns the answers of all nodes except node, which is "" or the name of this one. It waits until each node with a
 // member of the group has answered, at most until ctx ends. A node without [Group.Serve] is no member, so it costs no time.
-// If isEnough is not nil, Ask also returns after an answer for which it is true.
+// If isEnough is not nil, Ask also returns after an answer for which it is true. The error also names each node
+// that could not answer; the answers of the others are valid then.
 func (group Group) Ask(ctx context.Context, node, question string, isEnough func(answer []byte) bool) ([][]byte, error) {
 	g, err := corosync.JoinGroup(ctx, string(group))
 	if err != nil {
 		return nil, err
 	}
 	defer g.Close()
+	return collect(ctx, g, node, question, isEnough)
+}
+
+func collect(ctx context.Context, g Conn, node, question string, isEnough func(answer []byte) bool) ([][]byte, error) {
 	id := rand.Text()
 	if err := Send(ctx, g, Message{ID: id, Question: question, Asker: node}); err != nil {
 		return nil, err
 	}
 	var answers [][]byte
+	var failures error
 	var members []corosync.Member
 	var answered []uint32
 	var self corosync.Member
@@ -63,7 +74,7 @@ func (group Group) Ask(ctx context.Context, node, question string, isEnough func
 	for self == (corosync.Member{}) || slices.ContainsFunc(members, isMissing) {
 		e, err := g.Next(ctx)
 		if err != nil {
-			return answers, err
+			return answers, errors.Join(err, failures)
 		}
 		if e.Members != nil {
 			members = e.Members
@@ -78,45 +89,12 @@ func (group Group) Ask(ctx context.Context, node, question string, isEnough func
 		if m.Question == "" || node != "" {
 			answered = append(answered, e.Sender.Node)
 		}
-		if m.Answer != nil {
-			if answers = append(answers, m.Answer); isEnough != nil && isEnough(m.Answer) {
-				break
+		answer, err := m.readAnswer()
+		if failures = errors.Join(failures, err); answer != nil {
+			if answers = append(answers, answer); isEnough != nil && isEnough(answer) {
+				return answers, nil
 			}
 		}
 	}
-	return answers, nil
-}
-
-// Serve answers questions with JSON, until ctx ends or Corosync stops. node is the name of this node.
-func (group Group) Serve(ctx context.Context, node string, answer func(question string) []byte) error {
-	joining, cancel := context.WithTimeout(ctx, SendTimeout)
-	defer cancel()
-	g, err := corosync.JoinGroup(joining, string(group))
-	if err != nil {
-		return err
-	}
-	defer g.Close()
-	var answering sync.WaitGroup
-	defer answering.Wait()
-	slots := make(chan struct{}, 8) // a server that hangs must not make the processes of many questions pile up
-	for {
-		e, err := g.Next(ctx)
-		if err != nil {
-			return err
-		}
-		var m Message
-		if json.Unmarshal(e.Payload, &m) != nil || m.Question == "" || m.Asker == node {
-			continue
-		}
-		select {
-		case slots <- struct{}{}:
-			answering.Go(func() {
-				defer func() { <-slots }()
-				if text := answer(m.Question); len(text) <= largestAnswer {
-					_ = Send(ctx, g, Message{ID: m.ID, Answer: text}) // the asker has a timeout
-				}
-			})
-		default:
-		}
-	}
+	return answers, failures
 }
