@@ -1,6 +1,7 @@
 package change
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"time"
@@ -27,11 +28,10 @@ func (t Task) Abort() step.Plan {
 				return step.Failf("%s has no quorum, so it cannot see whether the change still runs; run the command on another node. If no node has quorum, run: holdfast-cluster abort --force", t.Node)
 			}
 			r := c.Request()
-			return step.Sequence(t.requireNoOperator(o, c), step.If(r.ID != "", deleteRequest(r).Edit(isChange), t.unlessDry(step.Sayf("holdfast-cluster %s is aborted", r.Command()))))
-		}),
-		t.await(turnLimit, "the nodes to end their present step", func(o *state.Observation, c state.Cluster) string {
-			running := where(c.NodeNames(), func(node string) bool { return o.Reports(state.Activity)[node].IsChanging })
-			return reasonIf(len(running) > 0, "holdfast-cluster still runs on "+list(running))
+			return step.Sequence(
+				t.requireNoOperator(o, c),
+				step.If(r.ID != "", deleteRequest(r).Edit(isChange), t.unlessDry(step.Sayf("holdfast-cluster %s is aborted", r.Command()))),
+				t.awaitWorkers(r.ID != ""))
 		}),
 		t.decide(func(o *state.Observation, c state.Cluster) step.Plan {
 			turn := c.Turn()
@@ -47,6 +47,28 @@ func (t Task) Abort() step.Plan {
 		step.Summarize("no change is in progress"))
 }
 
+// awaitWorkers waits until no node takes part in a change. A silent node may still do that if it has the turn, or if there
+// was a request.
+func (t Task) awaitWorkers(hadRequest bool) step.Plan {
+	return t.await(turnLimit, "the nodes to end their present step", func(o *state.Observation, c state.Cluster) string {
+		reports := o.Reports(state.Activity)
+		running := where(c.NodeNames(), func(node string) bool { return reports[node].IsChanging })
+		silent := where(c.NodeNames(), func(node string) bool {
+			_, hasAnswered := reports[node]
+			return !hasAnswered && !t.Force && (hadRequest && c.Node(node).Online || mayUseTurn(c, node))
+		})
+		return cmp.Or(reasonIf(len(running) > 0, "holdfast-cluster still runs on "+list(running)),
+			reasonIf(len(silent) > 0, "no report from "+list(silent)+"; start "+state.Service+" there, or make sure that "+state.Worker+
+				" has ended there, and run: holdfast-cluster abort --force"))
+	})
+}
+
+// mayUseTurn reports whether a node has the turn, and may still run its command. Pacemaker is stopped while Debian 13 is installed.
+func mayUseTurn(c state.Cluster, node string) bool {
+	turn := c.Turn()
+	return turn.Node == node && !turn.IsStopped && (c.Node(node).Online || turn.Change == releaseAction)
+}
+
 // operatedNode returns a node on which a command other than a worker runs, or "".
 func operatedNode(o *state.Observation, c state.Cluster) string {
 	reports := o.Reports(state.Activity)
@@ -60,8 +82,7 @@ func (t Task) requireNoOperator(o *state.Observation, c state.Cluster) step.Plan
 		return step.Failf("holdfast-cluster, or a program that it started, still runs on %s; wait for it, or end it there with Ctrl+C, and repeat this command", node)
 	}
 	_, hasAnswered := reports[turn.Node]
-	mayRun := c.Node(turn.Node).Online || turn.Change == releaseAction // Pacemaker is stopped while Debian 13 is installed
-	return step.If(mayRun && !hasAnswered && !turn.IsStopped && !t.Force,
+	return step.If(mayUseTurn(c, turn.Node) && !hasAnswered && !t.Force,
 		step.Failf("%s does not report whether holdfast-cluster %s still runs there; make sure that it does not, and run: holdfast-cluster abort --force", turn.Node, turn.Change))
 }
 
