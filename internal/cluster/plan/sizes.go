@@ -2,6 +2,7 @@ package plan
 
 import (
 	"cmp"
+	"regexp"
 	"strconv"
 	"strings"
 
@@ -45,4 +46,11 @@ func withSizes(template string, s config.Settings, o *state.Observation) string 
 		template = strings.ReplaceAll(template, "@"+name+"@", strconv.Itoa(size))
 	}
 	return template
+}
+
+var appliersLine = regexp.MustCompile(`(?m)^` + state.Appliers + ` *=.*$`)
+
+// withAppliersOf gives an option file the number of appliers that an old one has.
+func withAppliersOf(old, text string) string {
+	return appliersLine.ReplaceAllStringFunc(text, func(line string) string { return cmp.Or(appliersLine.FindString(old), line) })
 }

@@ -60,3 +60,17 @@ func TestRepeatedProviderOptionsKeepTheirCache(t *testing.T) {
 		t.Errorf("gcache.size=%s, want the operator's 256M", got)
 	}
 }
+
+func TestOtherCommandsAddNoAppliers(t *testing.T) {
+	m, s := statetest.New(t), statetest.Settings(t)
+	setMemory(m, 1<<20)
+	m.Print("nproc", "128\n")
+	m.Write(state.CorosyncFile, "cluster_name: holdfast")
+	m.WriteOptions(state.OptionFile, "wsrep_slave_threads = 4")
+	text := plan.NewOptionFile(s, m.Observe(), plan.Encrypted)
+	for want, file := range map[string]string{"16": text, "4": plan.WithoutNewDefaults(text, s, m.Observe())} {
+		if !strings.Contains(file, "\nwsrep_slave_threads = "+want+"\n") {
+			t.Errorf("want %s appliers in:\n%s", want, file)
+		}
+	}
+}

@@ -92,22 +92,31 @@ func (c Capacity) Sizes() map[string]int {
 	// the connections, the server's other caches, and the page cache of the binary logs and the gcache.
 	const reserved, chunk = 1280, 128
 	pool := max((c.Memory-reserved)*7/10/chunk*chunk, chunk)
-	// A start reads the gcache, and a recovery the redo log. So larger ones would prolong the return of a node.
-	file := min(cmp.Or(c.Disk, math.MaxInt)/32, 4096)
-	tables := min(max(c.Memory/2, 2000), 8000)
+	// A start reads the gcache, and a recovery the redo log. So both prolong the return of a node, and stay below what a fast
+	// disk reads in some seconds. The agent has no time limit for a start that advances.
+	file := min(cmp.Or(c.Disk, math.MaxInt)/32, max(c.Memory/16, 4096), 16384)
+	// MariaDB wants 16 descriptors for each open table, and the package allows 200,000.
+	definitions, mostOpen := min(max(c.Memory/2, 2000), max(c.Memory/16, 8000), 32000), 12000
+	// 4 is the default of MariaDB for its threads. More than 16 appliers mostly wait for the order of the commits.
+	threads := min(max(min(c.CPUs/2, c.Memory/8192), 4), 16)
 	return map[string]int{
-		BufferPool:               pool,
-		"innodb_log_file_size":   max(min(pool/4, file), 96),
-		GCache:                   max(min(c.Memory/8, file), 256),
-		"max_connections":        min(max(c.Memory/8, 151), 4000),
-		"table_open_cache":       tables,
-		"table_definition_cache": tables,
-		"sst.backup_threads":     min(max(c.CPUs, 2), 4), // they share one encrypted connection
+		BufferPool:                pool,
+		"innodb_log_file_size":    max(min(pool/4, file), 96),
+		GCache:                    max(min(c.Memory/8, file), 256),
+		"max_connections":         min(max(c.Memory/8, 151), 4000),
+		"table_open_cache":        min(definitions, mostOpen),
+		"table_definition_cache":  definitions,
+		Appliers:                  threads,
+		"innodb_read_io_threads":  threads,
+		"innodb_write_io_threads": threads,
+		"innodb_purge_threads":    max(threads/2, 4),
+		"sst.backup_threads":      min(max(c.CPUs, 2), max(threads/2, 4)), // they share one encrypted connection
 	}
 }
 
-// Two of the names in [Capacity.Sizes].
+// Some of the names in [Capacity.Sizes].
 const (
 	BufferPool = "innodb_buffer_pool_size"
 	GCache     = "gcache.size"
+	Appliers   = "wsrep_slave_threads"
 )

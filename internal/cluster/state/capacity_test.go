@@ -73,3 +73,26 @@ func TestSizes(t *testing.T) {
 		}
 	}
 }
+
+func TestSizesOfLargeMachines(t *testing.T) {
+	const gb, tb = 1024, 1024 * 1024
+	names := []string{
+		"innodb_log_file_size", state.GCache, "table_open_cache", "table_definition_cache",
+		state.Appliers, "innodb_read_io_threads", "innodb_purge_threads", "sst.backup_threads",
+	}
+	for c, want := range map[state.Capacity]string{
+		{32 * gb, tb, 64}:  "[4096 4096 8000 8000 4 4 4 4]",
+		{64 * gb, tb, 32}:  "[4096 4096 8000 8000 8 8 4 4]",
+		{128 * gb, tb, 32}: "[8192 8192 8192 8192 16 16 8 8]",
+		{tb, 4 * tb, 128}:  "[16384 16384 12000 32000 16 16 8 8]",
+		{tb, 200 * gb, 8}:  "[6400 6400 12000 32000 4 4 4 4]",
+	} {
+		var got []int
+		for _, name := range names {
+			got = append(got, c.Sizes()[name])
+		}
+		if fmt.Sprint(got) != want {
+			t.Errorf("%+v: %v, want %s", c, got, want)
+		}
+	}
+}
