@@ -50,7 +50,7 @@ func WithoutNewDefaults(text string, s config.Settings, o *state.Observation) st
 	if size := cacheSize.FindString(old); size != "" && s.CacheSize == "" {
 		text = cacheSize.ReplaceAllLiteralString(text, size)
 	}
-	return defaultsPart.ReplaceAllLiteralString(text, "# holdfast-cluster prepare adds the defaults here.")
+	return defaultsPart.ReplaceAllLiteralString(withAppliersOf(old, text), "# holdfast-cluster prepare adds the defaults here.")
 }
 
 // spellings returns the names of the options that set the same variable as an option.
