@@ -83,12 +83,14 @@ func (s *session) references(ctx context.Context) ([]gtid.Reference, error) {
 }
 
 // hasReplicas reports whether a replica reads the logs, or has an account. The account normally exists before its data
-// are copied. An administrator has the privilege too, so only the first condition finds a replica with such an account.
+// are copied. An administrator has the privilege too, so only its session shows a replica with such an account.
 func (s *session) hasReplicas(ctx context.Context) (bool, error) {
 	if s.values["Slaves_connected"] != "0" {
 		return true, nil
 	}
-	rows, err := s.Query(ctx, "SELECT 1 FROM mysql.user WHERE Repl_slave_priv = 'Y' AND Super_priv = 'N' LIMIT 1")
+	// That counts only readers that register, and Debezium does not. Unlike a single run of mariadb-binlog, it waits for more.
+	rows, err := s.Query(ctx, `SELECT 1 FROM information_schema.processlist WHERE command = 'Binlog Dump' AND state LIKE '%has sent all%'
+		UNION ALL SELECT 1 FROM mysql.user WHERE Repl_slave_priv = 'Y' AND Super_priv = 'N' LIMIT 1`)
 	return len(rows) > 0, err
 }
 
