@@ -1,0 +1,31 @@
+package health
+
+import (
+	"context"
+	"strings"
+	"time"
+)
+
+// unlockTimeout limits how much later the floating IP moves if the lock cannot be ended.
+const unlockTimeout = 500 * time.Millisecond
+
+// endLockers reports whether it has ended sessions that may lock the holder. On another node, a lock holds up no write.
+func (p *Publisher) endLockers(ctx context.Context) bool {
+	if p.EndLockers == nil {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(ctx, unlockTimeout)
+	defer cancel()
+	users, err := p.EndLockers(ctx, func() bool {
+		s, err := p.CIB.Status(ctx)
+		return err == nil && s.HasFloatingIPForWriting(p.CIB.Name)
+	})
+	if err != nil {
+		p.Log.Warn("could not end a global read lock", "error", err)
+	}
+	if len(users) > 0 {
+		p.Log.Warn("a global read lock stopped all writes, so the agent ended the sessions that may have it; "+
+			"make snapshots and dumps on a node without the floating IP", "users", strings.Join(users, ","))
+	}
+	return len(users) > 0
+}
