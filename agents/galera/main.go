@@ -55,7 +55,7 @@ func newDeps(s system.Settings) system.Deps {
 	}
 	return system.Deps{
 		Server: server, Helper: service.Helper{Service: server}, ServerLog: serverlog.Log{File: s.LogFile, Started: server.Started},
-		Database: database, Appliers: monitor.Appliers{Local: database},
+		Database: database, Appliers: monitor.Appliers{Local: database}, EndLockers: database.EndLockers,
 		Watcher: &process.Watcher{PIDFile: s.PIDFile, Socket: s.Socket},
 		Cluster: pacemaker.New(),
 		Files:   &files.Files{Disk: disk.Disk{Datadir: s.Datadir, RedoLogDir: s.RedoLogDir}}, StateFile: &files.State{},

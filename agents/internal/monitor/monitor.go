@@ -64,8 +64,10 @@ type Monitor struct {
 	BlockedThreads func() process.BlockedThreads
 	// Effort is [Appliers.Effort] with Galera's view. Without it, no server counts as stuck.
 	Effort func(ctx context.Context, committed, lastQuery int64) (fitness.Effort, error)
-	Clock  Clock
-	Node   Node
+	// EndLockers reports whether it has ended sessions that may have a global read lock. It may be nil.
+	EndLockers func(ctx context.Context) bool
+	Clock      Clock
+	Node       Node
 
 	Directories []Directory
 	Nodes       int // of the cluster
@@ -117,7 +119,7 @@ func (m *Monitor) Query(ctx context.Context) (Reading, error) {
 // Judge publishes the fitness of a member of the primary component, and returns it, also with an error. It switches
 // flow control only after the memory is saved, so that a later process switches it back.
 func (m *Monitor) Judge(ctx context.Context, r Reading) (fitness.Verdict, error) {
-	o := m.observe(ctx, r)
+	o := m.observeUnlocked(ctx, r)
 	v, memory := fitness.Judge(*m.Memory, o, m.Limits)
 	if v.Level != fitness.Good || v.IsPending || m.Memory.IsReleased { // otherwise the CIB need not be read
 		o.Peers = m.Node.Peers(ctx)

@@ -50,6 +50,7 @@ func (p *Publisher) Monitor() *monitor.Monitor {
 	p.monitor = &monitor.Monitor{
 		Database: p.Database, Disk: p.Files, BlockedThreads: p.Server.BlockedThreads, Effort: p.effort, Clock: p.Clock, Node: p,
 		Directories: p.WrittenDirectories(), Nodes: len(p.Names.Nodes), Limits: p.Limits, Memory: p.Memory.loaded,
+		EndLockers: p.endLockers,
 	}
 	return p.monitor
 }

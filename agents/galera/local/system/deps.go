@@ -32,6 +32,9 @@ type Deps struct {
 	Clock     Clock
 	Journal   Journal
 
+	// EndLockers is [mariadb.Local.EndLockers], or nil.
+	EndLockers func(ctx context.Context, isAllowed func() bool) (users []string, err error)
+
 	NoteDir string // for the note of package shortwait; "" is /run/holdfast
 }
 
