@@ -72,6 +72,7 @@ func routineCases() []routineCase {
 		stallRecordCases(),
 		movingInCases(),
 		replicaCases(),
+		otherProgramCases(),
 		upgradeCases(),
 	)
 	if debian := os.Getenv("SUITE"); debian == "" || debian == image.DefaultSuite {
