@@ -70,7 +70,8 @@ func testSnapshotLock(t *testing.T, f *fixture) {
 			t.Fatalf("the lock moved the floating IP from %s to %s", holder, now)
 		}
 	}
-	if log := f.run(t, holder, "journalctl", "--since=-5min", "--output=cat"); strings.Count(log, "a global read lock stopped all writes") < attempts {
+	log := f.run(t, holder, "journalctl", "--since=-5min", "--output=cat")
+	if strings.Count(log, "a global read lock stopped all writes") < attempts {
 		t.Errorf("the journal of %s does not name the cause each time", holder)
 	}
 
