@@ -12,6 +12,7 @@ import (
 
 	"holdfast/crmbridge/incident"
 	"holdfast/crmbridge/observe"
+	"holdfast/internal/watchdog"
 )
 
 // handler processes events. Both methods return when handleTimer must be called next if there are
@@ -23,19 +24,9 @@ type handler interface {
 
 // loop passes all events to the handler, in one goroutine.
 type loop struct {
-	handler  handler
-	log      *slog.Logger
-	watchdog time.Duration // interval of the watchdog messages to systemd; 0 for none
-	status   string        // the last status line that was sent to systemd
-}
-
-// newLoop creates a loop that passes events to h, with the watchdog interval that systemd has set.
-func newLoop(h handler, log *slog.Logger) (*loop, error) {
-	interval, err := daemon.SdWatchdogEnabled(false)
-	if err != nil {
-		return nil, fmt.Errorf("read systemd's watchdog interval: %w", err)
-	}
-	return &loop{handler: h, log: log, watchdog: interval / 2}, nil
+	handler handler
+	log     *slog.Logger
+	status  string // the last status line that was sent to systemd
 }
 
 // run reports to systemd that the daemon is ready. Then it passes the events in updates to the
@@ -46,16 +37,12 @@ func (l *loop) run(ctx context.Context, updates <-chan observe.Update) error {
 	if err := notifySystemd(daemon.SdNotifyReady); err != nil {
 		return err
 	}
-	var alive <-chan time.Time
-	if l.watchdog > 0 {
-		ticker := time.NewTicker(l.watchdog)
-		defer ticker.Stop()
-		alive = ticker.C
-	}
+	progress := watchdog.New()
 	alarm := time.NewTimer(0)
 	alarm.Stop()
 	defer alarm.Stop()
 	for {
+		progress.Progress()
 		var next time.Time
 		var err error
 		select {
@@ -67,10 +54,7 @@ func (l *loop) run(ctx context.Context, updates <-chan observe.Update) error {
 			next, err = l.handler.handle(u.Events)
 		case now := <-alarm.C:
 			next, err = l.handler.handleTimer(now)
-		case <-alive:
-			if err := notifySystemd(daemon.SdNotifyWatchdog); err != nil {
-				return err
-			}
+		case <-progress.Due():
 			continue
 		case <-ctx.Done():
 			return context.Cause(ctx)

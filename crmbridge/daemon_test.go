@@ -86,10 +86,7 @@ func TestLoopNotifiesSystemd(t *testing.T) {
 	messages := receiveNotifications(t)
 	t.Setenv("WATCHDOG_USEC", "100000")
 	h := &timerHandler{timers: make(chan time.Time, 10)}
-	l, err := newLoop(h, slog.New(slog.DiscardHandler))
-	if err != nil {
-		t.Fatal(err)
-	}
+	l := &loop{handler: h, log: slog.New(slog.DiscardHandler)}
 	ctx, cancel := context.WithCancelCause(t.Context())
 	updates, ended := make(chan observe.Update), make(chan error, 1)
 	go func() { ended <- l.run(ctx, updates) }()
@@ -119,10 +116,7 @@ func TestLoopNotifiesSystemd(t *testing.T) {
 // TestLoopReturnsErrorOfHandler: crmbridge events ends if it cannot print an event.
 func TestLoopReturnsErrorOfHandler(t *testing.T) {
 	full := errors.New("the disk is full")
-	l, err := newLoop(&timerHandler{err: full, timers: make(chan time.Time, 1)}, slog.New(slog.DiscardHandler))
-	if err != nil {
-		t.Fatal(err)
-	}
+	l := &loop{handler: &timerHandler{err: full, timers: make(chan time.Time, 1)}, log: slog.New(slog.DiscardHandler)}
 	updates := make(chan observe.Update, 1)
 	updates <- observe.Update{}
 	if err := l.run(t.Context(), updates); !errors.Is(err, full) {

@@ -229,10 +229,7 @@ func followCluster(ctx context.Context, o followOptions, previous observe.Previo
 	if err != nil {
 		return err
 	}
-	l, err := newLoop(h, log)
-	if err != nil {
-		return err
-	}
+	l := &loop{handler: h, log: log}
 	updates, err := observe.Follow(ctx, observe.Options{Node: o.node, Units: o.units, Previous: previous}, log)
 	if err != nil {
 		return err
