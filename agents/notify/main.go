@@ -25,6 +25,7 @@ func main() {
 	if !slices.Contains(args, "--primary") {
 		return // only the state of the server has changed
 	}
+	sent := []string{lease.TimeOption, fmt.Sprint(lease.Now())} // a service that hangs reads the view much later
 	ended := make(chan error)
 	go func() { // beside the takeover, which must not wait
 		ctx, cancel := context.WithTimeout(context.Background(), timeout)
@@ -33,7 +34,7 @@ func main() {
 	}()
 	server, err := findServer(fmt.Sprint(os.Getppid()))
 	if err == nil {
-		err = lease.Send(lease.Socket, append([]string{server}, args...), timeout)
+		err = lease.Send(lease.Socket, slices.Concat([]string{server}, args, sent), timeout)
 	}
 	if err := <-ended; err != nil {
 		fmt.Fprintf(os.Stderr, "holdfast: could not end the vote on DDL at this view: %v; holdfast-cluster.service ends it\n", err)

@@ -59,7 +59,7 @@ func observeAddress(r floating.Resource) (decide.Address, *net.Interface, error)
 
 // runAgent runs an action of the agent with the parameters of a resource, as Pacemaker does. It returns the messages of
 // the agent.
-func runAgent(ctx context.Context, action string, r floating.Resource, node string) (string, error) {
+func (*machine) runAgent(ctx context.Context, action string, r floating.Resource, node string) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, actionTimeout)
 	defer cancel()
 	environment := []string{
@@ -80,7 +80,7 @@ const conflictInterval = 200 * time.Millisecond
 // defend announces a leased IPv4 address whenever another machine sends ARP packets for it, until ctx ends. The old node
 // does so after a pause, and while its server hangs. A switch passes its replies only to the client that has asked, so
 // defend asks, too.
-func defend(ctx context.Context, link *net.Interface, ip netip.Addr) {
+func (*machine) defend(ctx context.Context, link *net.Interface, ip netip.Addr) {
 	for ctx.Err() == nil {
 		other, err := lan.FindHolder(link.Name, ip, conflictInterval)
 		if other != "" && ctx.Err() == nil {

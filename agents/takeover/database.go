@@ -10,12 +10,8 @@ import (
 	"holdfast/agents/internal/admission"
 )
 
-const (
-	// queryTimeout limits a statement, which normally takes a millisecond.
-	queryTimeout = 300 * time.Millisecond
-	// deniedPause is the time between two logins that the server denies, because it logs each of them.
-	deniedPause = time.Minute
-)
+// queryTimeout limits a statement, which normally takes a millisecond.
+const queryTimeout = 300 * time.Millisecond
 
 // errNoConnection means that the server has not received the statement.
 var errNoConnection = errors.New("connect to the server")
@@ -56,7 +52,7 @@ func (d *database) connect(ctx context.Context) (err error) {
 		d.conn.Close()
 		d.conn = nil
 	}
-	if time.Since(d.denied) < deniedPause {
+	if time.Since(d.denied) < admission.DeniedPause {
 		return errors.New("the server has denied the last login")
 	}
 	if d.conn, err = d.Open(ctx); admission.IsDenied(err) {

@@ -3,5 +3,5 @@
 //
 // The service receives the views of the server from the program notify (views.go), follows the CIB (placement.go), and asks
 // Pacemaker's scheduler for the successor of each holder (forecast.go). The package decide makes the decisions. Hidden
-// actions of ocf:holdfast:IPaddr2 change the addresses (address.go).
+// actions of ocf:holdfast:IPaddr2 change the addresses (address.go). delay.go keeps old events from the decisions.
 package main

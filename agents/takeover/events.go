@@ -8,8 +8,11 @@ import (
 
 	"holdfast/agents/internal/admission"
 	"holdfast/agents/internal/events"
-	"holdfast/agents/takeover/decide"
+	"holdfast/agents/internal/servicelog"
 )
+
+// eventsTimeout is long, because each write that flow control holds would leave a session behind.
+const eventsTimeout = time.Minute
 
 // keepEvents lets the scheduled events follow the floating IP, until ctx ends. It runs beside the keeper of the sessions,
 // because its writes can wait for the cluster.
@@ -18,11 +21,11 @@ func keepEvents(ctx context.Context, sessions *sessionKeeper) {
 	keeper := events.Keeper{
 		Server: d.Server, Value: d.value, Printf: log.Printf,
 		IsHolder: func() bool {
-			addresses, _ := observeAddresses(sessions.configuration.Load().Writers()) // the keeper of the sessions reports the error
-			return decide.IsHolder(addresses)
+			_, isHolder := sessions.role()
+			return isHolder
 		},
 	}
-	var problem lastMessage
+	var problem servicelog.LastMessage
 	for {
 		select {
 		case <-ctx.Done():
@@ -32,13 +35,13 @@ func keepEvents(ctx context.Context, sessions *sessionKeeper) {
 		if !hasWriters(sessions.configuration.Load()) {
 			continue
 		}
-		limited, cancel := context.WithTimeout(ctx, replicaTimeout)
+		limited, cancel := context.WithTimeout(ctx, eventsTimeout)
 		err := keeper.Check(limited)
 		cancel()
 		if err == nil || errors.Is(err, errNoConnection) || admission.IsAbsent(err) {
 			problem = ""
 			continue
 		}
-		problem.printf("could not check the scheduled events: %v", err)
+		problem.Printf("could not check the scheduled events: %v", err)
 	}
 }

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"path/filepath"
 	"sync/atomic"
 	"time"
 
@@ -27,11 +28,15 @@ func watchFitness(ctx context.Context, d *database, members int) *fitnessWatch {
 	ctx, w.stop = context.WithCancel(ctx)
 	go func() {
 		var m *monitor.Monitor
-		for ; ctx.Err() == nil; time.Sleep(monitor.RecheckInterval) {
+		for ctx.Err() == nil {
 			if m == nil {
 				m = w.newMonitor(ctx, d, members)
 			} else if r, _ := m.Query(ctx); ctx.Err() == nil { // after an error, the reading is Silent
 				_, _ = m.Judge(ctx, r) // Publish has no error
+			}
+			select {
+			case <-ctx.Done():
+			case <-time.After(monitor.RecheckInterval):
 			}
 		}
 	}()
@@ -51,11 +56,33 @@ func (w *fitnessWatch) newMonitor(ctx context.Context, d *database, members int)
 	}
 	return &monitor.Monitor{
 		Database:       &mariadb.Local{Socket: d.Socket(), PIDFile: pidFile, StatusFile: wsrep.DefaultStatusFile, ServerUser: owner.User},
-		Disk:           disk.Disk{Datadir: datadir, RedoLogDir: datadir},
+		Disk:           disk.Disk{Datadir: datadir, RedoLogDir: inDatadir(datadir, value("innodb_log_group_home_dir"))},
 		BlockedThreads: func() process.BlockedThreads { return process.ReadBlockedThreads(pidFile) },
 		Clock:          monitor.SystemClock{}, Node: watchedNode{w, members - 1},
-		Directories: []monitor.Directory{{Option: "datadir", Path: datadir}}, Nodes: members, Memory: &fitness.Memory{},
+		Directories: writtenDirectories(value), Nodes: members, Memory: &fitness.Memory{},
 	}
+}
+
+// writtenDirectories returns the directories in which the server needs room. value returns a global variable.
+func writtenDirectories(value func(variable string) string) []monitor.Directory {
+	datadir := value("datadir")
+	directories := []monitor.Directory{{Option: "datadir", Path: datadir}}
+	if logs := value("log_bin_basename"); logs != "" {
+		directories = append(directories, monitor.Directory{Option: "log_bin", Path: filepath.Dir(inDatadir(datadir, logs))})
+	}
+	for _, variable := range []string{"innodb_data_home_dir", "innodb_log_group_home_dir", "innodb_undo_directory", "tmpdir"} {
+		for _, path := range filepath.SplitList(value(variable)) {
+			directories = append(directories, monitor.Directory{Option: variable, Path: inDatadir(datadir, path)})
+		}
+	}
+	return directories
+}
+
+func inDatadir(datadir, path string) string {
+	if filepath.IsAbs(path) {
+		return path
+	}
+	return filepath.Join(datadir, path)
 }
 
 // watchedNode implements [monitor.Node].
@@ -74,6 +101,13 @@ func (n watchedNode) Publish(_ context.Context, v fitness.Verdict, _ fitness.Mem
 	return nil
 }
 
+func (s *service) stopFitnessWatch() {
+	if s.fitness != nil {
+		s.fitness.stop()
+		s.fitness = nil
+	}
+}
+
 // failingTime is how long a holder must seem unable to serve before it leaves the view. A stop takes less time.
 const failingTime = 500 * time.Millisecond
 
@@ -88,9 +122,8 @@ func (s *service) mustLeave(ctx context.Context, decisions map[*floatingIP]decis
 	}
 	if isOnItsOwn && s.fitness == nil {
 		s.fitness = watchFitness(ctx, s.database, len(s.saved.Server.Members))
-	} else if !isOnItsOwn && s.fitness != nil {
-		s.fitness.stop()
-		s.fitness = nil
+	} else if !isOnItsOwn {
+		s.stopFitnessWatch()
 	}
 	if !isFailing {
 		s.failing = time.Time{}

@@ -6,9 +6,8 @@ import (
 	"log"
 	"net"
 	"os"
+	"sync"
 	"time"
-
-	"github.com/coreos/go-systemd/v22/journal"
 
 	"holdfast/agents/internal/floating"
 	"holdfast/agents/internal/lan"
@@ -19,6 +18,8 @@ import (
 // floatingIP carries out the decisions about one resource.
 type floatingIP struct {
 	floating.Resource
+	system      system
+	directory   string
 	memory      decide.Memory
 	renewed     time.Time
 	stopDefence context.CancelFunc // nil without a lease
@@ -52,6 +53,8 @@ const renewalInterval = tick / 2
 // replacedTime is how long an announced lease counts. By then, the server has found that it is excluded.
 const replacedTime = 2 * time.Second
 
+func (f *floatingIP) isReplaced() bool { return time.Since(f.replaced) < replacedTime }
+
 // answerTimeout is the time in which another machine with the address answers.
 const answerTimeout = 300 * time.Millisecond
 
@@ -70,7 +73,7 @@ func (f *floatingIP) decide(o decide.Observation) decision {
 	o.IsRunning = o.IsRunning || f.wasRunning // the others do not see a stop without quorum
 	d := decision{Observation: o}
 	var err error
-	if d.Address, d.link, err = observeAddress(f.Resource); err != nil {
+	if d.Address, d.link, err = f.system.observeAddress(f.Resource); err != nil {
 		log.Printf("could not check the floating IP %s: %v", f.IP, err)
 		return decision{}
 	}
@@ -84,7 +87,7 @@ func (f *floatingIP) act(ctx context.Context, d decision) {
 	if isDefended := action == decide.Lease && address == decide.Leased && f.IP.Is4(); isDefended && f.stopDefence == nil {
 		var defence context.Context
 		defence, f.stopDefence = context.WithCancel(ctx)
-		go defend(defence, link, f.IP)
+		go f.system.defend(defence, link, f.IP)
 	} else if !isDefended && f.stopDefence != nil {
 		f.stopDefence()
 		f.stopDefence = nil
@@ -108,15 +111,26 @@ func (f *floatingIP) act(ctx context.Context, d decision) {
 			f.run(ctx, lease.RestoreAction, o, "address-restored", "added %s again, because no other node has taken it over")
 		}
 	case decide.Wait:
-		_ = os.Chtimes(lease.ReleaseFile(lease.Directory, f.ID), time.Time{}, time.Now()) // Pacemaker may have stopped the resource
+		_ = os.Chtimes(lease.ReleaseFile(f.directory, f.ID), time.Time{}, time.Now()) // Pacemaker may have stopped the resource
 	}
+}
+
+// removeAddresses carries out the decisions that add no address, at the same time.
+func removeAddresses(ctx context.Context, decisions map[*floatingIP]decision) {
+	var removals sync.WaitGroup
+	for f, d := range decisions {
+		if !d.action.Adds() {
+			removals.Go(func() { f.act(ctx, d) })
+		}
+	}
+	removals.Wait()
 }
 
 // run runs an action of the agent. If it succeeds, the event goes to the journal, where crmbridge reads it. The
 // text for people has the address in place of %s. Without an event, only errors are logged.
 func (f *floatingIP) run(ctx context.Context, action string, o decide.Observation, event, text string) {
 	f.renewed = time.Now()
-	messages, err := runAgent(ctx, action, f.Resource, o.Node)
+	messages, err := f.system.runAgent(ctx, action, f.Resource, o.Node)
 	if err != nil {
 		log.Printf("the action %s of %s failed (%v): %s", action, f.ID, err, messages)
 		return
@@ -134,7 +148,7 @@ func (f *floatingIP) run(ctx context.Context, action string, o decide.Observatio
 		fields["HOLDFAST_HOLDER"] = o.Holder.Node
 	}
 	go func() { // journald may wait for a stalled disk
-		_ = journal.Send(fmt.Sprintf(text, f.IP), journal.PriNotice, fields) // there is no other place for the error
+		f.system.record(fmt.Sprintf(text, f.IP), fields)
 		if messages != "" {
 			log.Printf("%s: %s", f.ID, messages)
 		}

@@ -21,7 +21,7 @@ func (s *service) keepOut(ctx context.Context, next decide.KeepOut) {
 	case next.IsOut():
 		s.saved.save() // first, so that a restarted service lets the server in again
 		if err := s.isolate(ctx, 1); err != nil {
-			s.isolationLog.printf("could not keep the server out of the cluster: %v", err)
+			s.isolationLog.Printf("could not keep the server out of the cluster: %v", err)
 			if errors.Is(err, errNoConnection) || admission.IsRefusal(err) { // after a timeout, the server may still do it
 				s.saved.KeepOut.Until, s.saved.KeepOut.HasLeft, s.saved.KeepOut.HasBadLink = time.Time{}, false, false
 			}
@@ -38,10 +38,10 @@ func (s *service) keepOut(ctx context.Context, next decide.KeepOut) {
 	default:
 		if err := s.isolate(ctx, 0); err != nil {
 			s.saved.KeepOut = last
-			s.isolationLog.printf("could not let the server rejoin; run SET GLOBAL wsrep_provider_options='gmcast.isolate=0': %v", err)
+			s.isolationLog.Printf("could not let the server rejoin; run SET GLOBAL wsrep_provider_options='gmcast.isolate=0': %v", err)
 			return
 		}
-		s.isolationLog.printf("the server may rejoin")
+		s.isolationLog.Printf("the server may rejoin")
 	}
 }
 

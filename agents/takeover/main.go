@@ -13,6 +13,8 @@ import (
 
 	"github.com/coreos/go-systemd/v22/activation"
 
+	"holdfast/agents/internal/lease"
+	"holdfast/agents/internal/replicas"
 	"holdfast/internal/pacemaker"
 )
 
@@ -34,15 +36,14 @@ func run() error {
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	s := newService(pacemaker.New())
+	s := newService(&machine{cluster: pacemaker.New()}, lease.Directory)
 	go receiveViews(listeners[0], s.views, s.sessions.check)
 	go s.sessions.run(ctx)
-	go checkLogsForReplicas(ctx, s.sessions)
+	go replicas.Watch(ctx, s.database.Server, s.sessions.role)
 	go keepEvents(ctx, s.sessions)
 	var links sync.WaitGroup
-	links.Go(func() { s.links.run(ctx) })
+	links.Go(func() { s.links.Run(ctx) })
 	go watchCorosync(ctx, s.silences)
-	go followCIB(ctx, s.cluster, s.placements)
 	s.run(ctx)
 	links.Wait() // it deletes its routes
 	return nil

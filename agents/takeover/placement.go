@@ -11,7 +11,6 @@ import (
 	"holdfast/cib"
 	"holdfast/internal/fitness"
 	"holdfast/internal/nodestate"
-	"holdfast/internal/pacemaker"
 )
 
 // placement is one version of the CIB.
@@ -23,9 +22,8 @@ type placement struct {
 	isLost bool
 }
 
-// followCIB sends each version of the CIB, until ctx ends. A version that the service has not read yet is replaced.
-func followCIB(ctx context.Context, cluster *pacemaker.Cluster, placements chan placement) {
-	var p placement
+// followCIB replaces a version that the service has not read yet.
+func (m *machine) followCIB(ctx context.Context, p placement, placements chan placement) {
 	send := func() {
 		select {
 		case <-placements:
@@ -33,14 +31,16 @@ func followCIB(ctx context.Context, cluster *pacemaker.Cluster, placements chan 
 		}
 		placements <- p
 	}
-	for ; ctx.Err() == nil; time.Sleep(tick) {
-		limited, cancel := context.WithTimeout(ctx, toolTimeout)
-		node, err := cluster.LocalNode(limited)
-		cancel()
-		if err != nil {
-			continue // Pacemaker does not run
+	for node := p.Own; ctx.Err() == nil; time.Sleep(tick) {
+		if node == "" {
+			limited, cancel := context.WithTimeout(ctx, toolTimeout)
+			node, _ = m.cluster.LocalNode(limited) // it fails while Pacemaker does not run
+			cancel()
 		}
-		err = cluster.Follow(ctx, func(d *cib.Document) {
+		if node == "" {
+			continue
+		}
+		err := m.cluster.Follow(ctx, func(d *cib.Document) {
 			p.State = d.State()
 			if p.Own != node || d.Version().Configuration() != p.version.Configuration() {
 				p.Configuration = readConfiguration(p.State)
@@ -51,7 +51,7 @@ func followCIB(ctx context.Context, cluster *pacemaker.Cluster, placements chan 
 		if !p.isLost && ctx.Err() == nil {
 			log.Printf("no early takeover until Pacemaker answers again: %v", err)
 		}
-		p.isLost = true
+		p.isLost, node = true, "" // Pacemaker may return with another name
 		send()
 	}
 }

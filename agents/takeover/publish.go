@@ -17,9 +17,9 @@ const resendInterval = 2 * time.Second
 
 // publisher keeps the attributes of this node up to date. It never waits for the CIB.
 type publisher struct {
-	cluster *pacemaker.Cluster
-	wanted  map[string]string // by name; "" for an attribute that must not exist
-	sent    time.Time
+	system system
+	wanted map[string]string // by name; "" for an attribute that must not exist
+	sent   time.Time
 }
 
 // publish sends the attributes that have changed, or that Pacemaker has lost. server is the name of the server in Galera's
@@ -42,7 +42,7 @@ func (b *publisher) publish(ctx context.Context, p placement, server, linkProble
 	for name, value := range wanted {
 		if value != b.wanted[name] || isResendDue && value != p.Values(name)[p.Own] {
 			b.sent = time.Now()
-			if err := b.cluster.Request(ctx, pacemaker.Change{Node: p.Own, Name: name, Value: value}); err != nil {
+			if err := b.system.setAttribute(ctx, pacemaker.Change{Node: p.Own, Name: name, Value: value}); err != nil {
 				log.Printf("could not publish %s: %v", name, err)
 			}
 		}

@@ -2,22 +2,20 @@ package main
 
 import (
 	"context"
-	"fmt"
 	"io"
 	"log"
-	"os"
 	"slices"
-	"sync"
 	"time"
 
 	"holdfast/agents/internal/admission"
 	"holdfast/agents/internal/lease"
 	"holdfast/agents/internal/monitor"
+	"holdfast/agents/internal/servicelog"
 	"holdfast/agents/takeover/decide"
+	"holdfast/agents/takeover/links"
 	"holdfast/agents/takeover/share"
 	"holdfast/internal/link"
-	"holdfast/internal/pacemaker"
-	"holdfast/internal/verdict"
+	"holdfast/internal/watchdog"
 )
 
 // tick is the longest time between two decisions. It is a third of the lifetime of a lease.
@@ -25,14 +23,16 @@ const tick = time.Second
 
 // service is the state of the event loop. Only that loop changes it.
 type service struct {
-	cluster    *pacemaker.Cluster
-	views      chan view
+	system     system
+	directory  string // for the files that the programs share
+	views      *viewQueue
 	placements chan placement
 	simulated  chan forecasts
 	silences   chan bool // of Corosync
 	database   *database
 	sessions   *sessionKeeper
-	links      *linkTester
+	links      *links.Tester
+	isReady    func(context.Context) bool // the server
 
 	saved savedState
 	ended <-chan struct{} // of the server; nil without one
@@ -50,92 +50,121 @@ type service struct {
 	fitness   *fitnessWatch     // nil unless this node is on its own
 	failing   time.Time         // since when this node should leave the view; zero if it should not
 
+	delay         delay
+	stopFollowing context.CancelFunc // the CIB
+
 	changed      time.Time // when the CIB last changed
 	staleSince   time.Time // when it first changed after the last simulation; zero if it has not
 	isSimulating bool
 	hasSkipped   bool // the last step has not decided for an address that was being added
-	isolationLog lastMessage
+	isolationLog servicelog.LastMessage
 }
 
-func newService(cluster *pacemaker.Cluster) *service {
+// maxLeases is the number of announcements that can wait for the event loop.
+const maxLeases = 100
+
+func newService(system system, directory string) *service {
 	s := &service{
-		cluster: cluster, saved: loadState(), publisher: publisher{cluster: cluster}, clients: share.Service{Directory: lease.Directory, Leases: make(chan share.Lease, maxViews)},
-		views: make(chan view, maxViews), placements: make(chan placement, 1), simulated: make(chan forecasts, 1),
-		silences: make(chan bool), database: &database{Server: admission.Server{Directory: lease.Directory}}, servers: lease.ReadServers(lease.Directory),
+		system: system, directory: directory, saved: loadState(directory), servers: lease.ReadServers(directory),
+		publisher: publisher{system: system}, clients: share.Service{Directory: directory, Leases: make(chan share.Lease, maxLeases)},
+		simulated: make(chan forecasts, 1), silences: make(chan bool), links: links.NewTester(),
+		database: &database{Server: admission.Server{Directory: directory}},
 	}
+	s.views, s.isReady = loadViewQueue(directory, s.saved.LastView), s.database.isReady
 	s.sessions = &sessionKeeper{database: s.database, requests: make(chan chan struct{})}
-	s.links = &linkTester{wake: make(chan struct{}, 1), results: make(chan link.State, 1)}
 	if s.saved.PID != 0 {
-		s.ended = watchEnd(s.saved.PID)
+		s.ended = system.watchEnd(s.saved.PID)
 	}
 	return s
 }
 
+// event has what wait leaves to the event loop, because it may be old.
+type event struct {
+	isOfServer bool // it has reported a view, has ended, or is ready
+	isReady    bool
+	lease      share.Lease
+	placement  *placement
+}
+
 // run decides after each event, until ctx ends.
 func (s *service) run(ctx context.Context) {
-	timer := time.NewTimer(tick)
-	for {
-		var v view
-		select {
-		case <-ctx.Done():
+	progress := watchdog.New()
+	for next, isFirst := time.Duration(0), true; ; isFirst = false {
+		e := s.wait(ctx, next)
+		if ctx.Err() != nil {
 			s.withdraw(context.WithoutCancel(ctx))
 			return
-		case v = <-s.views:
-			s.applyView(v)
-		case <-s.ended:
-			s.saved.Server.State, s.ended = decide.Ended, nil
-		case <-s.ready: // a released address would never return
-			log.Print("the server is primary, but has not reported this view; this node takes no part in early takeovers until the next one; see the log of the server")
+		}
+		silence := progress.Silence()
+		progress.Progress()
+		isDelayed := isFirst || silence >= delayLimit
+		if isDelayed {
+			s.resume(ctx, silence)
+		} else if e.placement != nil {
+			s.applyPlacement(ctx, *e.placement)
+		}
+		var gates []io.Closer
+		if isDelayed || e.isOfServer {
+			gates = s.applyViews()
+		}
+		if e.isReady && s.ready != nil && s.saved.Server.State == decide.NonPrimary { // a released address would never return
+			log.Print("the server is primary, but has not reported this view; " +
+				"this node takes no part in early takeovers until the next one; see the log of the server")
 			s.saved.Server.State, s.saved.Server.Name = decide.Unknown, ""
-		case p := <-s.placements:
-			s.applyPlacement(ctx, p)
-		case s.forecasts = <-s.simulated:
-			s.isSimulating = false
-			if s.forecasts.hasFailed {
-				s.staleSince, s.changed = time.Now(), time.Now().Add(retryDelay)
-			}
-		case s.isSilent = <-s.silences:
-			if s.isSilent {
-				log.Print("Corosync does not answer; this node takes no floating IP, and keeps one only while clients can commit")
-			}
-		case s.link = <-s.links.results:
-		case l := <-s.clients.Leases:
-			for _, f := range s.addresses {
-				if f.IP == l.IP && l.Holder == s.placement.Own && f.IsEarly {
-					f.replaced = time.Now()
-				}
-			}
-		case <-timer.C:
+		}
+		if e.lease.IP.IsValid() {
+			s.applyLease(e.lease)
+		}
+		if isDelayed {
+			s.awaitPlacement(ctx)
 		}
 		select { // a view must not count for a holder that has already changed
 		case p := <-s.placements:
 			s.applyPlacement(ctx, p)
 		default:
 		}
-		s.step(ctx, v.gate)
-		_ = os.WriteFile(verdict.AliveFile, []byte(s.link.Problem+"\n"), 0o600) // after an error, status cannot report a hang of this service
-		next := s.startSimulation(ctx)
+		s.settleAbsence(ctx)
+		s.step(ctx, gates)
+		s.system.markAlive(s.link.Problem)
+		next = s.startSimulation(ctx)
 		if s.fitness != nil || s.saved.KeepOut.HasLeft || s.hasSkipped {
 			next = min(next, monitor.RecheckInterval)
 		}
-		timer.Reset(next)
 	}
 }
 
-func (s *service) applyView(v view) {
-	if v.pid != s.saved.PID {
-		// The count goes on, so that the view of a new server never matches a floating IP's memory of the old one.
-		s.saved = savedState{PID: v.pid, Server: decide.Server{Exclusions: s.saved.Server.Exclusions + 1}, Memories: s.saved.Memories}
-		s.saved.KeepOut.Exclusions = s.saved.Server.Exclusions
-		s.ended = watchEnd(v.pid)
+// wait returns after the next event, or after the timeout.
+func (s *service) wait(ctx context.Context, timeout time.Duration) (e event) {
+	select {
+	case <-s.views.added:
+		e.isOfServer = true
+	case <-s.ended:
+		e.isOfServer = true
+	case <-s.ready:
+		e.isOfServer, e.isReady = true, true
+	case p := <-s.placements:
+		e.placement = &p
+	case e.lease = <-s.clients.Leases:
+	case s.forecasts = <-s.simulated:
+		s.isSimulating = false
+		if s.forecasts.hasFailed {
+			s.staleSince, s.changed = time.Now(), time.Now().Add(retryDelay)
+		}
+	case s.isSilent = <-s.silences:
+		if s.isSilent {
+			log.Print("Corosync does not answer; this node takes no floating IP, and keeps one only while clients can commit")
+		}
+	case s.link = <-s.links.Results():
+	case <-time.After(timeout):
+	case <-ctx.Done():
 	}
-	s.saved.Server = s.saved.Server.WithView(v.args)
+	return e
 }
 
 // applyPlacement takes a new version of the CIB. The lease of a resource that was changed or deleted ends.
 func (s *service) applyPlacement(ctx context.Context, p placement) {
 	if p.version.Configuration() != s.placement.version.Configuration() {
-		markFollowing(p.Configuration)
+		markFollowing(s.directory, p.Configuration)
 	}
 	s.placement, s.changed = p, time.Now()
 	s.shareClients(ctx, p.Resources)
@@ -153,14 +182,14 @@ func (s *service) applyPlacement(ctx context.Context, p placement) {
 	})
 	for _, r := range p.changeable() {
 		if !slices.ContainsFunc(s.addresses, func(f *floatingIP) bool { return f.Equal(r) }) {
-			s.addresses = append(s.addresses, &floatingIP{Resource: r, memory: s.saved.Memories[r.ID]})
+			s.addresses = append(s.addresses, &floatingIP{Resource: r, system: s.system, directory: s.directory, memory: s.saved.Memories[r.ID]})
 		}
 	}
 }
 
-// step decides, and changes the addresses. It waits for no other node. gate is that of a view, or nil: the server commits
+// step decides, and changes the addresses. It waits for no other node. gates are those of the views: the server commits
 // again when this node has given up what it must, and an address is added only when the server commits.
-func (s *service) step(ctx context.Context, gate io.Closer) {
+func (s *service) step(ctx context.Context, gates []io.Closer) {
 	decisions := map[*floatingIP]decision{}
 	for f, o := range s.observe() {
 		if o.Server.State != decide.Primary { // the address must go before the server rejoins
@@ -171,20 +200,16 @@ func (s *service) step(ctx context.Context, gate io.Closer) {
 		}
 	}
 	s.hasSkipped = len(decisions) < len(s.addresses)
-	var removals sync.WaitGroup
 	for f, d := range decisions {
 		if d.action == decide.Lease && d.Address != decide.Leased {
 			s.clients.AnnounceLease(share.Lease{IP: f.IP, Holder: d.Holder.Node})
 		}
-		if !d.action.Adds() {
-			removals.Go(func() { f.act(ctx, d) })
-		}
 	}
-	removals.Wait()
-	if gate != nil {
-		if s.database.IsFormerWriter() { // the server did not answer when the address was removed
-			s.sessions.check(admission.Timeout)
-		}
+	removeAddresses(ctx, decisions)
+	if len(gates) > 0 && s.database.IsFormerWriter() { // the server did not answer when the address was removed
+		s.sessions.check(admission.Timeout)
+	}
+	for _, gate := range gates {
 		gate.Close()
 	}
 	for f, d := range decisions {
@@ -203,11 +228,11 @@ func (s *service) step(ctx context.Context, gate io.Closer) {
 // observe returns the facts for each floating IP, apart from its address.
 func (s *service) observe() map[*floatingIP]decide.Observation {
 	p, observations := s.current(), map[*floatingIP]decide.Observation{}
-	view, viewErr := admission.ReadView(fmt.Sprintf("/proc/%d/cwd", s.saved.PID)) // the server works in its data directory
+	view, viewErr := s.system.readView(s.saved.PID)
 	for _, f := range s.addresses {
 		o := decide.Observation{
 			Node: p.Own, Server: s.saved.Server, IsLate: viewErr == nil && s.saved.Server.IsLate(view.Members), HasLeft: s.saved.KeepOut.HasLeft,
-			IsReplaced: time.Since(f.replaced) < replacedTime,
+			IsReplaced: f.isReplaced(),
 			IsCurrent:  p.isCurrent(), IsMaintenance: p.Maintenance(p.Own), IsRunning: slices.Contains(p.Running(f.ID), p.Own),
 			Holder: p.holder(f.ID), Forecast: s.forecasts.of(f.ID, p), Scores: p.Scores(f.ID),
 		}
@@ -252,10 +277,9 @@ func (s *service) finishStep(ctx context.Context, decisions map[*floatingIP]deci
 	if isNonPrimary := server.State == decide.NonPrimary; isNonPrimary && s.ready == nil {
 		var watch context.Context
 		watch, s.stopReady = context.WithCancel(ctx)
-		s.ready = watchReady(watch, s.database.isReady, tick)
-	} else if !isNonPrimary && s.ready != nil {
-		s.stopReady()
-		s.ready = nil
+		s.ready = watchReady(watch, s.isReady, tick)
+	} else if !isNonPrimary {
+		s.stopReadyWatch()
 	}
 	next := s.saved.KeepOut.Next(*server, s.current().allowsKeepOut(), time.Now())
 	next.HasLeft = s.mustLeave(ctx, decisions) || next.HasLeft && !s.current().isCurrent()
@@ -263,7 +287,15 @@ func (s *service) finishStep(ctx context.Context, decisions map[*floatingIP]deci
 	s.keepOut(ctx, next)
 	s.updateLinkTester()
 	s.saved.save()
+	s.views.forget(s.saved.LastView)
 	s.rememberServers()
+}
+
+func (s *service) stopReadyWatch() {
+	if s.ready != nil {
+		s.stopReady()
+		s.ready = nil
+	}
 }
 
 // startSimulation starts a simulation if one is due, and returns the time until the next step.
@@ -275,7 +307,7 @@ func (s *service) startSimulation(ctx context.Context) time.Duration {
 		return wait
 	}
 	s.staleSince, s.isSimulating = time.Time{}, true
-	go func(p placement) { s.simulated <- simulate(ctx, s.cluster, p) }(s.placement)
+	go func(p placement) { s.simulated <- s.system.simulate(ctx, p) }(s.placement)
 	return tick
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"holdfast/agents/internal/admission"
 	"holdfast/agents/internal/floating"
+	"holdfast/agents/internal/servicelog"
 	"holdfast/agents/takeover/decide"
 	"holdfast/internal/movesignal"
 )
@@ -32,7 +33,7 @@ type sessionKeeper struct {
 	requests      chan chan struct{}                     // each is closed after the next check
 	signal        movesignal.Signal                      // the last one with which the server has served
 	readOnlyAfter time.Time                              // the next attempt to make the server read-only
-	problem       lastMessage
+	problem       servicelog.LastMessage
 }
 
 // check returns when the keeper has checked the sessions, or after timeout.
@@ -122,9 +123,19 @@ func (k *sessionKeeper) adjust(ctx context.Context, hasCaughtUp func() bool) (is
 	if err == nil || errors.Is(err, errNoConnection) {
 		k.problem = ""
 	} else {
-		k.problem.printf("could not check the sessions of the server: %v", err)
+		k.problem.Printf("could not check the sessions of the server: %v", err)
 	}
 	return isBehind
+}
+
+// role reports whether the cluster has a floating IP that follows a server, and whether this node is the holder.
+func (k *sessionKeeper) role() (hasFloatingIP, isHolder bool) {
+	c := k.configuration.Load()
+	if c == nil {
+		return false, false
+	}
+	addresses, _ := observeAddresses(c.Writers()) // adjust reports the error
+	return len(c.Resources) > 0, decide.IsHolder(addresses)
 }
 
 func hasWriters(c *floating.Configuration) bool { return c != nil && len(c.Writers()) > 0 }

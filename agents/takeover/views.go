@@ -1,10 +1,12 @@
 package main
 
 import (
+	"errors"
 	"io"
 	"log"
 	"net"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -16,57 +18,74 @@ import (
 	"holdfast/agents/takeover/decide"
 )
 
-// view is a message of the program notify.
-type view struct {
-	pid  int      // of the server
-	args []string // of wsrep_notify_cmd
-	// gate is the connection of notify. The server waits until it is closed. It is nil if the server is non-primary.
-	gate io.Closer
-}
-
 const (
 	maxMessage  = 1 << 16 // a member takes about 100 bytes
 	readTimeout = time.Second
-	maxViews    = 100 // that wait for the event loop
+	// markMessage has no effect. The messages are read in their order, so all earlier ones have arrived when it is answered.
+	markMessage = "mark"
 )
 
-// receiveViews passes the views on in their order, and calls checkSessions for each such request. It never returns.
-func receiveViews(listener net.Listener, views chan<- view, checkSessions func(timeout time.Duration)) {
+// receiveViews passes the views on in their order, and calls checkSessions for each such request, until the listener is closed.
+func receiveViews(listener net.Listener, views *viewQueue, checkSessions func(timeout time.Duration)) {
 	for {
 		conn, err := listener.Accept()
-		if err != nil {
+		if errors.Is(err, net.ErrClosed) {
+			return
+		} else if err != nil {
 			log.Printf("could not receive a view of the server: %v", err)
 			time.Sleep(tick)
 			continue
 		}
-		_ = conn.SetReadDeadline(time.Now().Add(readTimeout)) // fails only if conn is closed
-		message, readErr := io.ReadAll(io.LimitReader(conn, maxMessage))
-		if string(message) == lease.SessionsMessage {
+		message, err := readMessage(conn)
+		v, isView := parseView(message)
+		switch {
+		case message == lease.SessionsMessage:
 			go func() {
 				defer conn.Close()
 				checkSessions(3 * admission.Timeout)
 			}()
-			continue
-		}
-		words := strings.Split(string(message), lease.Separator)
-		pid, err := strconv.Atoi(words[0])
-		if readErr != nil || err != nil || pid <= 0 {
+		case message == markMessage:
+			conn.Close()
+		case err != nil || !isView:
 			log.Printf("ignoring a message on %s that is not a view of /usr/lib/holdfast/notify", lease.Socket)
 			conn.Close()
-			continue
-		}
-		v := view{pid, words[1:], conn}
-		// A non-primary server commits nothing anyway, and must be free to kill the sessions of a released address.
-		if (decide.Server{}).WithView(v.args).State != decide.Primary {
+		case (decide.Server{}).WithView(v.Args).State == decide.Primary:
+			v.gate = conn
+			views.add(v)
+		default: // a non-primary server commits nothing anyway, and must be free to kill the sessions of a released address
 			conn.Close()
-			v.gate = nil
+			views.add(v)
 		}
-		views <- v
 	}
 }
 
-// watchEnd returns a channel that is closed when a process has ended.
-func watchEnd(pid int) <-chan struct{} {
+// readMessage has a second attempt, because the first deadline may have passed while this process did not run.
+func readMessage(conn net.Conn) (string, error) {
+	var message strings.Builder
+	var err error
+	for range 2 {
+		_ = conn.SetReadDeadline(time.Now().Add(readTimeout / 2)) // fails only if conn is closed
+		if _, err = io.Copy(&message, io.LimitReader(conn, maxMessage)); err == nil {
+			break
+		}
+	}
+	return message.String(), err
+}
+
+// parseView parses a message of notify. A view without a time counts as new.
+func parseView(message string) (v view, isView bool) {
+	words := strings.Split(message, lease.Separator)
+	pid, err := strconv.Atoi(words[0])
+	v = view{PID: pid, Time: lease.Now(), Args: words[1:]}
+	if at := slices.Index(words, lease.TimeOption); at >= 0 && at+1 < len(words) {
+		if sent, err := strconv.ParseInt(words[at+1], 10, 64); err == nil {
+			v.Time = lease.Moment(sent)
+		}
+	}
+	return v, err == nil && pid > 0
+}
+
+func (*machine) watchEnd(pid int) <-chan struct{} {
 	ended := make(chan struct{})
 	descriptor, err := unix.PidfdOpen(pid, 0)
 	if err != nil {

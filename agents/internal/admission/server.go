@@ -190,6 +190,9 @@ func IsDenied(err error) bool {
 	return slices.Contains(denials, mariadb.Number(err)) || errors.Is(err, mariadb.ErrOSUser)
 }
 
+// DeniedPause is the time between two logins that the server denies, because it logs each of them.
+const DeniedPause = time.Minute
+
 // IsAbsent reports whether an error means that no server listens.
 func IsAbsent(err error) bool {
 	return errors.Is(err, syscall.ECONNREFUSED) || errors.Is(err, fs.ErrNotExist)

@@ -1,4 +1,4 @@
-package main
+package links
 
 import (
 	"context"
@@ -20,7 +20,7 @@ import (
 )
 
 // sizePackets lets Corosync and Galera send small packets while large ones get lost.
-func (t *linkTester) sizePackets(ctx context.Context, peers []*testedPeer) {
+func (t *Tester) sizePackets(ctx context.Context, peers []*testedPeer) {
 	for _, p := range peers {
 		// The route would hide the limit of a tunnel, which may be the whole explanation.
 		switch isNeeded := t.state.NeedsSmallPackets(p.Link) && p.tcpLimit.Load() != 0; {
@@ -28,7 +28,7 @@ func (t *linkTester) sizePackets(ctx context.Context, peers []*testedPeer) {
 			p.isShrunk = true
 			log.Printf("no server is primary; sending %s packets of at most %d bytes, so that Galera can connect", p.Name(), link.SmallMTU)
 			if err := shrinkPackets(p.address); err != nil {
-				t.problem.printf("the packets stay large: %v", err)
+				t.problem.Printf("the packets stay large: %v", err)
 			}
 		case !isNeeded && p.isShrunk:
 			t.restore([]*testedPeer{p})
@@ -37,11 +37,11 @@ func (t *linkTester) sizePackets(ctx context.Context, peers []*testedPeer) {
 	t.sizeCorosyncPackets(ctx, slices.ContainsFunc(peers, func(p *testedPeer) bool { return p.Link.Quality == link.LosesLarge }))
 }
 
-func (t *linkTester) restore(peers []*testedPeer) {
+func (t *Tester) restore(peers []*testedPeer) {
 	for _, p := range peers {
 		p.isShrunk = false
 		if err := restorePackets(p.address); err != nil {
-			t.problem.printf("the packets may stay small: %v", err)
+			t.problem.Printf("the packets may stay small: %v", err)
 		}
 	}
 }
@@ -55,7 +55,7 @@ const (
 )
 
 // sizeCorosyncPackets sets or deletes corosyncMTU. It sets it again from time to time, because Corosync may have restarted.
-func (t *linkTester) sizeCorosyncPackets(ctx context.Context, isSmall bool) {
+func (t *Tester) sizeCorosyncPackets(ctx context.Context, isSmall bool) {
 	isNew := isSmall && !t.isCorosyncShrunk
 	if !isSmall && !t.isCorosyncShrunk || !isNew && time.Since(t.corosyncSized) < resolveInterval {
 		return
@@ -74,7 +74,7 @@ func (t *linkTester) sizeCorosyncPackets(ctx context.Context, isSmall bool) {
 		_, err = program.Tool("corosync-cmapctl", "-d", corosyncMTUKey).Run(ctx)
 	}
 	if t.isCorosyncShrunk = isSmall || err != nil; isSmall && err != nil { // otherwise Corosync has not started yet
-		t.problem.printf("could not change the size of Corosync's packets: %v", err)
+		t.problem.Printf("could not change the size of Corosync's packets: %v", err)
 	}
 }
 

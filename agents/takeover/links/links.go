@@ -1,4 +1,6 @@
-package main
+// Package links tests the links of a node to its peers, and lets Corosync and Galera send small packets while large ones get lost.
+// internal/link/DESIGN.md explains why, and that package decides.
+package links
 
 import (
 	"cmp"
@@ -14,43 +16,41 @@ import (
 	"time"
 
 	"holdfast/agents/internal/address"
-	"holdfast/agents/internal/admission"
 	"holdfast/agents/internal/badlink"
-	"holdfast/agents/takeover/decide"
+	"holdfast/agents/internal/servicelog"
 	"holdfast/internal/link"
 	"holdfast/internal/ping"
-	"holdfast/internal/wsrep"
 )
 
 const (
 	// ethernetMTU is assumed for a peer that reports none.
 	ethernetMTU = 1500
-	// longestMemberName is the length to which Galera cuts a name.
-	longestMemberName = 31
+	// roundInterval is the time between two rounds while no link needs a test.
+	roundInterval = time.Second
 	// resolveInterval is the time after which the names of the peers are resolved again, if that has failed.
 	// It is also the time between two connections that find the largest packet of TCP.
 	resolveInterval = 10 * time.Second
 )
 
-// linkInput is what the event loop knows for the test of the links.
-type linkInput struct {
-	clusterAddress, node string
-	server               link.Server
-	members              []string // of the present primary view; nil if they are unknown
+// Input is what the test of the links needs from Galera's views and from the CIB.
+type Input struct {
+	ClusterAddress, Node string
+	Server               link.Server
+	Members              []string // of the present primary view; nil if they are unknown
 }
 
-// linkTester tests the links to the peers. It needs neither Corosync nor a change of the CIB.
-type linkTester struct {
-	input   atomic.Pointer[linkInput]
-	wake    chan struct{}   // the server has become non-primary
-	results chan link.State // when IsOut or Problem change
+// Tester tests the links to the peers. It needs neither Corosync nor a change of the CIB.
+type Tester struct {
+	input   atomic.Pointer[Input]
+	wake    chan struct{} // the server has become non-primary
+	results chan link.State
 
 	state   link.State
 	written time.Time // the file of badlink
 	// isCorosyncShrunk: Corosync may have corosyncMTU. corosyncSized is the time of the last attempt to change that.
 	isCorosyncShrunk bool
 	corosyncSized    time.Time
-	problem          lastMessage
+	problem          servicelog.LastMessage
 }
 
 // testedPeer is a peer with the rounds of its link.
@@ -66,40 +66,34 @@ type testedPeer struct {
 	isShrunk bool      // see shrinkPackets
 }
 
-// updateLinkTester passes the state of the server and of the CIB on.
-func (s *service) updateLinkTester() {
-	p, server := s.placement, s.saved.Server
-	in := &linkInput{node: p.Own, server: link.Server{
-		Exists: s.saved.PID != 0, IsNonPrimary: server.State == decide.NonPrimary, IsManaged: !p.Maintenance(p.Own),
-		Names: []string{server.Name, p.Own, wsrep.ArbitratorName + p.Own},
-	}}
-	for i, name := range in.server.Names {
-		in.server.Names[i] = name[:min(len(name), longestMemberName)]
-	}
-	for _, r := range p.Primitives("holdfast", "galera") {
-		in.clusterAddress = p.ParametersOf(r.ID)["wsrep_cluster_address"]
-	}
-	view, err := admission.ReadView(fmt.Sprintf("/proc/%d/cwd", s.saved.PID))
-	if err == nil && server.State == decide.Primary && !server.IsLate(view.Members) {
-		in.members = server.Members
-	}
-	if last := s.links.input.Swap(in); last == nil || last.server.IsNonPrimary != in.server.IsNonPrimary || last.clusterAddress != in.clusterAddress {
+// NewTester returns a tester that begins after the first call of [Tester.Update].
+func NewTester() *Tester {
+	return &Tester{wake: make(chan struct{}, 1), results: make(chan link.State, 1)}
+}
+
+// Results receives the state whenever IsOut or Problem change.
+func (t *Tester) Results() <-chan link.State { return t.results }
+
+// Update replaces the input. It does not wait.
+func (t *Tester) Update(in Input) {
+	last := t.input.Swap(&in)
+	if last == nil || last.Server.IsNonPrimary != in.Server.IsNonPrimary || last.ClusterAddress != in.ClusterAddress {
 		select {
-		case s.links.wake <- struct{}{}:
+		case t.wake <- struct{}{}:
 		default:
 		}
 	}
 }
 
-// run tests the links of each configuration in turn, until ctx ends.
-func (t *linkTester) run(ctx context.Context) {
+// Run tests the links of each configuration in turn, until ctx ends.
+func (t *Tester) Run(ctx context.Context) {
 	for ctx.Err() == nil {
-		if in := t.input.Load(); in != nil && in.clusterAddress != "" {
-			err := t.test(ctx, in.clusterAddress)
+		if in := t.input.Load(); in != nil && in.ClusterAddress != "" {
+			err := t.test(ctx, in.ClusterAddress)
 			if t.show(link.State{}); err == nil {
 				continue
 			}
-			t.problem.printf("the links to the other nodes are not tested: %v", err)
+			t.problem.Printf("the links to the other nodes are not tested: %v", err)
 		}
 		select {
 		case <-ctx.Done():
@@ -110,7 +104,7 @@ func (t *linkTester) run(ctx context.Context) {
 }
 
 // test returns nil when ctx ends, or the cluster has other nodes than those of clusterAddress.
-func (t *linkTester) test(ctx context.Context, clusterAddress string) error {
+func (t *Tester) test(ctx context.Context, clusterAddress string) error {
 	own, peers, err := findPeers(ctx, clusterAddress)
 	if err != nil {
 		return err
@@ -148,14 +142,14 @@ func (t *linkTester) test(ctx context.Context, clusterAddress string) error {
 		case <-timer.C:
 		}
 		in := t.input.Load()
-		if in.clusterAddress != clusterAddress {
+		if in.ClusterAddress != clusterAddress {
 			return nil
 		}
 		number = (number + 1) % ping.Rounds
-		t.show(link.Next(t.state, in.server, judge(peers), time.Now()))
+		t.show(link.Next(t.state, in.Server, judge(peers), time.Now()))
 		t.sizePackets(ctx, peers)
-		t.send(conn, peers, number, link.Report{Host: own, Node: in.node, Members: in.members})
-		if timer.Reset(tick); t.state.MustTest {
+		t.send(conn, peers, number, link.Report{Host: own, Node: in.Node, Members: in.Members})
+		if timer.Reset(roundInterval); t.state.MustTest {
 			timer.Reset(link.TestInterval)
 		}
 	}
@@ -185,7 +179,7 @@ func judge(peers []*testedPeer) (judged []link.Peer) {
 }
 
 // send sends a round to each peer.
-func (t *linkTester) send(conn *ping.Conn, peers []*testedPeer, number uint16, r link.Report) {
+func (t *Tester) send(conn *ping.Conn, peers []*testedPeer, number uint16, r link.Report) {
 	r.IsOut, r.Asks = t.state.IsOut, t.state.Asks
 	for _, p := range peers {
 		if p.Link.IsProven {
@@ -194,7 +188,7 @@ func (t *linkTester) send(conn *ping.Conn, peers []*testedPeer, number uint16, r
 	}
 	for _, p := range peers {
 		// Requests to a node that is off wait in the buffer of the socket, which all peers share.
-		if p.Link == (link.Result{}) && time.Since(p.sent) < tick/2 {
+		if p.Link == (link.Result{}) && time.Since(p.sent) < roundInterval/2 {
 			continue
 		}
 		if p.sent = time.Now(); !p.isShrunk && (p.mtu == 0 || number%16 == 0 || p.Link.NeedsTest) {
@@ -228,7 +222,7 @@ func (p *testedPeer) findTCPLimit() {
 }
 
 // show makes next the state, and passes it to the event loop and to the other programs of this node.
-func (t *linkTester) show(next link.State) {
+func (t *Tester) show(next link.State) {
 	hasChanged := next.IsOut != t.state.IsOut || next.Problem != t.state.Problem
 	if t.state = next; hasChanged || next.IsOut && time.Since(t.written) >= badlink.Lifetime/5 {
 		reason := ""
@@ -236,7 +230,7 @@ func (t *linkTester) show(next link.State) {
 			reason = next.Problem
 		}
 		if err := badlink.Write(reason); err != nil {
-			t.problem.printf("could not tell the agent about the links: %v", err)
+			t.problem.Printf("could not tell the agent about the links: %v", err)
 		}
 	}
 	if hasChanged {

@@ -1,4 +1,4 @@
-package main
+package links
 
 import (
 	"net/netip"
