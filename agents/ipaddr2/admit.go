@@ -10,6 +10,7 @@ import (
 
 	"holdfast/agents/internal/admission"
 	"holdfast/agents/internal/floating"
+	"holdfast/agents/internal/lease"
 	"holdfast/agents/internal/replicas"
 	"holdfast/agents/ipaddr2/plan"
 	"holdfast/internal/nodestate"
@@ -93,6 +94,7 @@ func (a *agent) admit(ctx context.Context, req *ocf.Request, s settings, now *si
 		_ = a.catchUp(ctx, s) // the node may have no server at all
 		return add()
 	}
+	begin := lease.Now()
 	// The rule 3 comes first: the causal read must follow the last write of the last holder.
 	if err := a.checkNoRival(ctx, req, s, now); err != nil {
 		return err
@@ -134,6 +136,7 @@ func (a *agent) admit(ctx context.Context, req *ocf.Request, s settings, now *si
 	case isWriter && lag != nil:
 		req.Log.Info("the server has not caught up yet, so the statements of its clients wait", "reason", lag)
 	}
+	_ = a.admission.MarkAdmitted(req.Resource(), begin) // without it, a service that was delayed gives the address up
 	return add()
 }
 
