@@ -203,6 +203,13 @@ type timing struct {
 	pause time.Duration // 0 before the first attempt
 }
 
+// restart lets the time of each wait begin again. The earlier attempts still count.
+func (p pace) restart() {
+	for s, t := range p {
+		p[s] = timing{pause: t.pause}
+	}
+}
+
 // due returns those of the present waits that must be ended now. It forgets the others.
 func (p pace) due(waits []wait, now time.Time) []wait {
 	maps.DeleteFunc(p, func(s subject, _ timing) bool {

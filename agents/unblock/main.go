@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"holdfast/agents/internal/servicelog"
+	"holdfast/internal/watchdog"
 )
 
 // reconnectPause is the time between two attempts to connect to Pacemaker.
@@ -16,8 +17,9 @@ func main() {
 	log := servicelog.New()
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM)
 	defer stop()
+	progress := watchdog.New()
 	for last := ""; ctx.Err() == nil; {
-		if err := serve(ctx, log); ctx.Err() == nil && err.Error() != last {
+		if err := serve(ctx, log, progress); ctx.Err() == nil && err.Error() != last {
 			last = err.Error()
 			log.Info("waiting for Pacemaker", "reason", err)
 		}

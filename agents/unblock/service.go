@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"maps"
 	"os"
 	"slices"
 	"time"
@@ -11,6 +12,8 @@ import (
 	"holdfast/cib"
 	"holdfast/internal/corosync"
 	"holdfast/internal/pacemaker"
+	"holdfast/internal/stall"
+	"holdfast/internal/watchdog"
 )
 
 const (
@@ -19,6 +22,10 @@ const (
 	// pingTimeout limits the wait for the controller of a node, which may not run yet.
 	pingTimeout    = 500 * time.Millisecond
 	requestTimeout = 10 * time.Second
+	// fileTimeout limits the read of the saved CIB.
+	fileTimeout = 2 * time.Second
+	// delayLimit is the time between two steps after which a wait may have ended and begun again.
+	delayLimit = 2 * time.Second
 )
 
 // snapshot is one version of the CIB.
@@ -34,14 +41,20 @@ type service struct {
 	node    string
 	members []corosync.Node // read while there is no DC
 	saved   cib.Version     // of the file, when it was last read
+	file    stall.Reader[[]byte]
 	pace    pace
+	// readCIB returns the present CIB, and endWait ends a wait. Tests replace them.
+	readCIB func(context.Context) (cib.State, error)
+	endWait func(context.Context, observation, wait) error
+	stepped time.Time // the end of the last step
 }
 
 // serve ends the waits of this node until ctx ends or Pacemaker stops. It always returns an error.
-func serve(ctx context.Context, log *slog.Logger) error {
+func serve(ctx context.Context, log *slog.Logger, progress *watchdog.Watchdog) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	s := service{log: log, cluster: pacemaker.New(), pace: pace{}}
+	s.readCIB, s.endWait = s.cluster.CIB, s.end
 	changes := make(chan snapshot, 1)
 	go func() {
 		cancel(s.cluster.Follow(ctx, func(d *cib.Document) {
@@ -55,7 +68,10 @@ func serve(ctx context.Context, log *slog.Logger) error {
 	var last snapshot
 	var recheck <-chan time.Time
 	for {
+		progress.Progress()
 		select {
+		case <-progress.Due():
+			continue
 		case <-ctx.Done():
 			return context.Cause(ctx)
 		case last = <-changes:
@@ -71,6 +87,10 @@ func serve(ctx context.Context, log *slog.Logger) error {
 func (s *service) step(ctx context.Context, c snapshot) (isSettled bool) {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
+	if time.Since(s.stepped) > delayLimit {
+		s.pace.restart()
+	}
+	defer func() { s.stepped = time.Now() }()
 	if s.node == "" {
 		var err error
 		if s.node, err = s.cluster.LocalNode(ctx); err != nil {
@@ -81,10 +101,16 @@ func (s *service) step(ctx context.Context, c snapshot) (isSettled bool) {
 	if c.state.Cluster.DC == "" {
 		o.controllers = s.pingControllers(ctx)
 	}
+	if len(maps.Clone(s.pace).due(findWaits(o), time.Now())) > 0 { // after a delay, the changes arrive late, and one by one
+		var err error
+		if o.State, err = s.readCIB(ctx); err != nil {
+			return false
+		}
+	}
 	waits := findWaits(o)
 	for _, w := range s.pace.due(waits, time.Now()) {
 		s.log.Info(w.String())
-		if err := s.end(ctx, o, w); err != nil {
+		if err := s.endWait(ctx, o, w); err != nil {
 			s.log.Warn("could not end the wait; trying again while it lasts", "error", err)
 		}
 	}
@@ -96,7 +122,8 @@ func (s *service) isUnsaved(present cib.Version) bool {
 	if s.saved.Compare(present.Configuration()) >= 0 {
 		return false
 	}
-	text, _ := os.ReadFile(pacemaker.SavedCIBFile) // a missing file is not saved either
+	read := func() ([]byte, error) { return os.ReadFile(pacemaker.SavedCIBFile) }
+	text, _ := s.file.Read(pacemaker.SavedCIBFile, fileTimeout, read) // a missing file is not saved either
 	if d, err := cib.Parse(text); err == nil {
 		s.saved = d.Version().Configuration()
 	}
