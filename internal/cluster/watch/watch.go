@@ -27,6 +27,7 @@ import (
 	"holdfast/internal/cluster/state"
 	"holdfast/internal/cluster/status"
 	"holdfast/internal/verdict"
+	"holdfast/internal/watchdog"
 )
 
 // The parts of a second for which a round waits.
@@ -44,6 +45,7 @@ type watcher struct {
 	server    serverSource
 	knocker   knocker
 	alerter   *alerter
+	progress  *watchdog.Watchdog
 	equal     *equal.Service
 	alter     *alter.Service
 	echoed    time.Time // when Corosync last delivered a pulse
@@ -59,6 +61,7 @@ func Run(ctx context.Context, m host.Machine, log io.Writer) {
 		Machine: m, log: log, echoed: time.Now(), pulses: peers.NewPulses(), pacemaker: newPacemakerSource(m),
 		alerter: newAlerter(m, filepath.Join(filepath.Dir(verdict.File), "alerted.json"), log),
 	}
+	w.progress = watchdog.New()
 	w.startEqual(ctx)
 	defer w.startAlter(ctx)()
 	// A query that hangs must not delay the end of the service.
@@ -68,13 +71,16 @@ func Run(ctx context.Context, m host.Machine, log io.Writer) {
 	go host.Repeat(ctx, io.Discard, func() error { return w.pulses.Run(ctx) }) // the verdict shows a failure
 	go host.Repeat(ctx, log, func() error { return w.watchDisks(ctx) })
 	host.Repeat(ctx, log, func() error {
+		w.beginRound(ctx)
 		err := makeDirectory(filepath.Dir(verdict.File))
 		for err == nil {
 			select {
 			case <-ctx.Done():
 				return nil
 			case <-time.After(time.Until(time.Now().Truncate(time.Second).Add(time.Second))):
-				err = w.publish(w.observe(ctx))
+				if w.beginRound(ctx) {
+					err = w.publish(w.observe(ctx))
+				}
 			}
 		}
 		return err
@@ -137,8 +143,10 @@ func (w *watcher) observe(ctx context.Context) status.Published {
 		return state.Greeting{}, nil
 	}
 	s := r.Status()
-	w.equal.Offer(newRound(r))
-	w.alter.Offer(newAlterRound(r, s.Verdict))
+	if !w.isDelayed() {
+		w.equal.Offer(newRound(r))
+		w.alter.Offer(newAlterRound(r, s.Verdict))
+	}
 	for i := range s.Nodes {
 		s.Nodes[i].Server = nil // a pulse has only some of its fields
 	}
