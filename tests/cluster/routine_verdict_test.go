@@ -166,7 +166,7 @@ func testFrozenSources(t *testing.T, f *fixture) {
 	holder, others := f.holder(t)
 	f.waitVerdicts(t, others[0], verdict.OK, "on "+holder)
 
-	f.changeNode(t, others[1], "systemctl kill --kill-who=main --signal=STOP holdfast-takeover", "systemctl kill --signal=CONT holdfast-takeover")
+	f.suspendWithoutWatchdog(t, others[1], "holdfast-takeover")
 	f.waitVerdicts(t, others[0], verdict.Warning, "holdfast-takeover.service hangs on "+others[1])
 	f.undoChanges(t, others[1])
 	f.waitVerdicts(t, others[0], verdict.OK, "would survive")
