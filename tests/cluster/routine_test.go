@@ -49,6 +49,7 @@ func routineCases() []routineCase {
 		readerCases(),
 		waitingCases(),
 		takeoverCases(),
+		hungServiceCases(),
 		plannedMoveCases(),
 		oneWriterCases(),
 		haproxyCases(),
