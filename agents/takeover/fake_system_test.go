@@ -57,6 +57,7 @@ func newFakeNode(t *testing.T, holder string) *fakeNode {
 	if err := n.server.SetSocket(filepath.Join(n.server.Directory, "no-socket")); err != nil {
 		t.Fatal(err)
 	}
+	t.Cleanup(func() { n.pass(tick) }) // the service saves its state when it ends
 	n.moveTo("db1")
 	n.startService()
 	n.launch()
@@ -131,7 +132,8 @@ func (n *fakeNode) notify(primary string, members ...string) {
 		list = append(list, name+"/"+name+"/192.0.2.1:0")
 	}
 	index := slices.Index(members, "db2")
-	v := view{PID: n.pid, Time: n.now(), Args: []string{"--primary", primary, "--index", fmt.Sprint(index), "--members", strings.Join(list, ",")}}
+	args := []string{"--primary", primary, "--index", fmt.Sprint(index), "--members", strings.Join(list, ",")}
+	v := view{PID: n.pid, Time: n.now(), Args: args}
 	n.change(func() {
 		if primary == "yes" && index >= 0 {
 			n.members, v.gate = members, gate{n}

@@ -59,19 +59,23 @@ func TestLoopAfterDelay(t *testing.T) {
 		address      decide.Address
 	}{
 		{"nothing happens", "db2", func(*fakeNode) {}, "", decide.Started},
-		{"address arrives after a crash and an exclusion", "db1", func(n *fakeNode) { n.kill(); n.launch(); exclude(n); n.moveTo("db2") }, "", decide.Started},
+		{"address arrives after a crash and an exclusion", "db1",
+			func(n *fakeNode) { n.kill(); n.launch(); exclude(n); n.moveTo("db2") }, "", decide.Started},
 		{"address arrives after a crash", "db1", func(n *fakeNode) { n.kill(); n.launch(); n.moveTo("db2") }, "", decide.Started},
 		{"address returns", "db2", func(n *fakeNode) { n.announceLease(); exclude(n); n.moveTo("db1"); n.moveTo("db2") }, "", decide.Started},
 		{"address has left", "db2", func(n *fakeNode) { exclude(n); n.moveTo("db1") }, "", decide.Absent},
 		{"outage of the whole network", "db2", func(n *fakeNode) { n.isolate(); n.join() }, "", decide.Started},
 		{"holder has returned", "db1", func(n *fakeNode) { n.loseDB1(); n.join() }, "", decide.Absent},
-		{"holder was replaced by another node", "db1", func(n *fakeNode) { n.moveTo("db1"); n.loseDB1(); n.moveTo("db3") }, "", decide.Absent},
+		{"holder was replaced by another node", "db1",
+			func(n *fakeNode) { n.moveTo("db1"); n.loseDB1(); n.moveTo("db3") }, "", decide.Absent},
 		{"holder was excluded", "db2", exclude, "release", decide.Released},
 		{"holder is non-primary", "db2", (*fakeNode).isolate, "release", decide.Released},
 		{"server of the holder has ended", "db2", (*fakeNode).kill, "release", decide.Released},
 		{"server of the holder is new", "db2", func(n *fakeNode) { n.kill(); n.launch() }, "release", decide.Released},
-		{"address arrives between two exclusions", "db1", func(n *fakeNode) { exclude(n); n.moveTo("db2"); exclude(n) }, "release", decide.Released},
-		{"address arrives in an exclusion", "db1", func(n *fakeNode) { n.isolate(); n.missView(); n.moveTo("db2"); n.join() }, "release", decide.Released},
+		{"address arrives between two exclusions", "db1",
+			func(n *fakeNode) { exclude(n); n.moveTo("db2"); exclude(n) }, "release", decide.Released},
+		{"address arrives in an exclusion", "db1",
+			func(n *fakeNode) { n.isolate(); n.missView(); n.moveTo("db2"); n.join() }, "release", decide.Released},
 		{"non-primary view is lost", "db2", func(n *fakeNode) { n.missView(); n.join() }, "release", decide.Released},
 	} {
 		for _, delay := range []struct {

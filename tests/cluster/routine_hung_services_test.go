@@ -15,7 +15,7 @@ import (
 // hungServiceCases are about the daemons of a node that stand still.
 func hungServiceCases() []routineCase {
 	return []routineCase{
-		{name: "hung-services", expected: "a service that continues ignores old views, and systemd restarts hung ones without a move", run: testHungServices},
+		{name: "hung-services", expected: "old views, and restarts by the watchdog, move no client", run: testHungServices},
 	}
 }
 
