@@ -12,6 +12,7 @@ import (
 	"holdfast/internal/cli"
 	"holdfast/internal/cluster/movein/cutover"
 	"holdfast/internal/cluster/movein/follow"
+	"holdfast/internal/cluster/movein/oldserver"
 	"holdfast/internal/mariadb"
 	"holdfast/internal/program"
 )
@@ -106,8 +107,11 @@ root at localhost and that of the login, ends its sessions, creates its events
 in the cluster, and ends the following. After the pause, it compares the other
 tables again, as they were at the switch.
 
+If the old server is a node of a Galera cluster, the command does this on all
+its nodes. Give --peer-login for each of the other ones.
+
 The first comparison reads all rows, so the pause can begin hours later. Give
-the command that points the applications to the floating IP with --then.
+the command that points the applications to the cluster with --then.
 
 The exit status is 0 after a switch. It is 1 if nothing was switched, such as
 after a DIFFERENCE, and 2 for a wrong command line. It is 3 if the switch is
@@ -125,6 +129,9 @@ done, but COMMAND or the last comparison has failed.`,
 	o := cutover.Options{PauseBudget: time.Second}
 	var login, then, format string
 	c.Flags().StringVar(&login, "login", follow.LoginFile, loginUsage)
+	var peers []string
+	c.Flags().StringArrayVar(&peers, "peer-login", nil,
+		"The option file `LOGIN` is for another node of the old Galera cluster. Repeat the option for each node.")
 	c.Flags().BoolVar(&o.DryRun, "dry-run", false, "Only compare. The old server writes on.")
 	c.Flags().BoolVar(&o.AcceptLoss, "accept-loss", false, "Switch although the cluster differs, and list the differences.")
 	c.Flags().StringVar(&then, "then", "", "Run the shell command `COMMAND` as soon as the applications can use the cluster.")
@@ -133,6 +140,13 @@ done, but COMMAND or the last comparison has failed.`,
 		if o.Follower, err = follow.NewFollower(c.Context(), mariadb.Client{}, login); err != nil {
 			return err
 		}
+		for _, path := range peers {
+			peer, err := oldserver.Read(c.Context(), path)
+			if err != nil {
+				return err
+			}
+			o.Peers = append(o.Peers, peer)
+		}
 		o.Progress = c.ErrOrStderr()
 		o.OnSwitch = func() error {
 			if fmt.Fprintln(o.Progress, "the applications can now use the cluster"); then == "" {
@@ -140,7 +154,7 @@ done, but COMMAND or the last comparison has failed.`,
 			}
 			command := program.Program{Command: []string{"sh", "-c", then}, Stdout: o.Progress, Stderr: o.Progress}
 			if _, err := command.Run(context.WithoutCancel(c.Context())); err != nil {
-				return fmt.Errorf("the switch is done, but the command of --then has failed: %w; point the applications to the floating IP", err)
+				return fmt.Errorf("the switch is done, but the command of --then has failed: %w; point the applications to the cluster", err)
 			}
 			return nil
 		}

@@ -53,6 +53,7 @@ type Server struct {
 	Directory string // with data, logs, socket, my.cnf and error.log
 	// Environment has more variables for the next start, such as TZ.
 	Environment []string
+	network     string // of a peer: the process whose network namespace it uses
 	process     *exec.Cmd
 	ended       chan struct{}
 }
@@ -104,8 +105,11 @@ func (s *Server) Restart(t testing.TB) {
 	s.Stop()
 	const start = `ip link set lo up && exec setpriv --reuid=mysql --regid=mysql --init-groups --pdeathsig=KILL mariadbd "$0"`
 	process, ended := exec.Command("sh", "-c", start, s.Option()), make(chan struct{})
-	process.Env = append(os.Environ(), s.Environment...)
 	process.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWNET}
+	if s.network != "" {
+		process = exec.Command("nsenter", append([]string{"--net", "--target", s.network}, process.Args...)...)
+	}
+	process.Env = append(os.Environ(), s.Environment...)
 	result, err := program.Start(process, program.Program{})
 	if err != nil {
 		t.Fatal(err)
@@ -133,9 +137,14 @@ func (s *Server) Restart(t testing.TB) {
 }
 
 // Stop shuts the server down, if it runs.
-func (s *Server) Stop() {
+func (s *Server) Stop() { s.end(syscall.SIGTERM) }
+
+// Kill ends the server as a crash does, if it runs.
+func (s *Server) Kill() { s.end(syscall.SIGKILL) }
+
+func (s *Server) end(signal os.Signal) {
 	if s.process != nil {
-		_ = s.process.Process.Signal(syscall.SIGTERM) // it may have ended
+		_ = s.process.Process.Signal(signal) // it may have ended
 		<-s.ended
 		s.process = nil
 	}

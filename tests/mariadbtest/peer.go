@@ -3,12 +3,9 @@ package mariadbtest
 import (
 	"fmt"
 	"os"
-	"os/exec"
 	"strings"
 	"testing"
 	"time"
-
-	"holdfast/internal/program"
 )
 
 // StartPeer adds a node to the cluster of a server, in the same network namespace. Each peer needs another number from 1
@@ -23,16 +20,9 @@ func (s *Server) StartPeer(t testing.TB, number int, lines ...string) *Server {
 	if err != nil {
 		t.Fatal(err)
 	}
-	process := exec.Command("nsenter", "--net", "--target", strings.TrimSpace(string(pid)),
-		"setpriv", "--reuid=mysql", "--regid=mysql", "--init-groups", "--pdeathsig=KILL", "mariadbd", peer.Option())
-	ended, err := program.Start(process, program.Program{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		_ = process.Process.Signal(os.Kill) // it may have ended
-		t.Logf("the peer %d has ended: %v", number, <-ended)
-	})
+	peer.network = strings.TrimSpace(string(pid))
+	t.Cleanup(peer.Kill)
+	peer.Restart(t)
 	for begin := time.Now(); ; time.Sleep(100 * time.Millisecond) {
 		if state, _ := peer.Try("SHOW STATUS LIKE 'wsrep_local_state_comment'"); strings.HasSuffix(state, "Synced") {
 			return peer

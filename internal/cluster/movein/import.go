@@ -1,4 +1,4 @@
-// Package movein loads a dump of a standalone server into the cluster, through the server of this
+// Package movein loads a dump of an old server into the cluster, through the server of this
 // node. The package dump decides on each statement; this package reads the file and runs the client.
 // The package export makes such a dump. With follow, the cluster then gets the later writes of that server, until
 // cutover ends them. DESIGN.md argues why none is lost.
@@ -75,6 +75,9 @@ func Import(ctx context.Context, o Options) (result Result, err error) {
 		checkError = cmp.Or(checkError, fmt.Errorf("%w: %w", ErrUnchecked, err))
 	}
 	start, err := readStart(plan, target)
+	if err == nil && start != nil && target.IsKnown {
+		err = checkOtherCluster(ctx, o.Client, start.Cluster)
+	}
 	if checkError = cmp.Or(checkError, err); checkError != nil || o.DryRun {
 		return result, explainSignal(ctx, checkError)
 	}
@@ -116,6 +119,15 @@ func readStart(plan dump.Plan, target dump.Target) (start *oldserver.Start, err 
 		return nil, fmt.Errorf("the line %q of the dump is damaged; dump again", dump.PositionLine)
 	}
 	return start, start.Check(target.LastTimestamp == dump.LastTimestamp2106)
+}
+
+// checkOtherCluster returns an error if a dump is from this cluster, which would follow its own writes.
+func checkOtherCluster(ctx context.Context, client mariadb.Client, dumped string) error {
+	rows, err := client.Query(ctx, oldserver.ClusterQuery)
+	if err == nil && len(rows) > 0 && rows[0][1] == dumped {
+		return oldserver.ErrSameCluster
+	}
+	return err
 }
 
 // check reads the whole dump, and returns an error if its import would fail, or lose what the options do not accept.

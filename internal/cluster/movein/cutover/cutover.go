@@ -19,7 +19,8 @@ import (
 // Options describe a switch.
 type Options struct {
 	follow.Follower
-	DryRun     bool // only compare
+	Peers      []oldserver.Server // the other nodes, if the old server is a Galera node
+	DryRun     bool               // only compare
 	AcceptLoss bool
 	// PauseBudget is the time for which the pause compares tables again. The others are compared again after it.
 	PauseBudget time.Duration
@@ -55,8 +56,10 @@ const (
 type cutover struct {
 	Options
 	Result
-	old, cluster *mariadb.Conn // they compare, in a snapshot
-	control      *mariadb.Conn // of the old server; it has the locks
+	old, cluster *mariadb.Conn   // they compare, in a snapshot
+	control      *mariadb.Conn   // of the old server; it has the locks
+	peers        []*mariadb.Conn // the same for the other nodes of an old Galera cluster
+	members      []string        // the IDs of all its nodes; nil for a standalone server
 
 	tables      []*compare.Table
 	costs       map[string]time.Duration // of the last comparison, by the quoted name of a table
@@ -87,6 +90,14 @@ func Switch(ctx context.Context, o Options) (Result, error) {
 		}
 		defer (*conn).Close()
 	}
+	defer func() {
+		for _, conn := range c.peers {
+			conn.Close()
+		}
+	}()
+	if err := c.connectPeers(ctx); err != nil {
+		return c.Result, err
+	}
 	go c.Announce(ctx)
 	err = c.run(ctx)
 	return c.Result, err
@@ -110,7 +121,8 @@ func (c *cutover) run(ctx context.Context) error {
 	case err != nil && !c.isClosed:
 		return fmt.Errorf(unchanged, err)
 	case err != nil:
-		return fmt.Errorf("%w; the old server no longer accepts writes, so repeat the switch on any node, or run on the old server: %s", err, c.Reopen)
+		return fmt.Errorf("%w; the old server no longer accepts writes, so repeat the switch on any node, or run on each old server: %s",
+			err, c.Reopen)
 	}
 	c.Switched = true
 	hookError := c.copyEvents(ctx, true)
@@ -135,6 +147,11 @@ func (c *cutover) withTurn(ctx context.Context, use func(*follow.Turn) error) er
 	}
 	c.Reopen = t.Reopen
 	defer t.Release(ctx, nil) // a service finds an error of the log again
+	for _, conn := range []*mariadb.Conn{c.old, c.control} {
+		if err := t.Position.Node.CheckSession(ctx, conn); err != nil {
+			return err
+		}
+	}
 	if err := c.catchUp(ctx, t); err != nil {
 		return err
 	}

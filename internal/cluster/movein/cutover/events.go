@@ -41,14 +41,30 @@ func (c *cutover) copyEvents(ctx context.Context, mayRun bool) error {
 	return nil
 }
 
+// findEventNode returns the old server that has the status of an event. Galera enables it only on the node that has created it.
+func (c *cutover) findEventNode(ctx context.Context, name sqltext.TableName) (*mariadb.Conn, error) {
+	for _, conn := range c.peers {
+		rows, err := conn.Query(ctx, fmt.Sprintf("SELECT 1 FROM mysql.event WHERE db = %s AND name = %s AND status = 'ENABLED'",
+			sqltext.QuoteText(name.Database), sqltext.QuoteText(name.Table)))
+		if err != nil || len(rows) > 0 {
+			return conn, err
+		}
+	}
+	return c.control, nil
+}
+
 // copyEvent creates one event through a session of the cluster.
 func (c *cutover) copyEvent(ctx context.Context, conn *mariadb.Conn, name sqltext.TableName, mayRun bool) error {
-	rows, err := c.control.Query(ctx, "SET character_set_results = binary", "SHOW CREATE EVENT "+name.Quoted(), "SET NAMES utf8mb4")
+	source, err := c.findEventNode(ctx, name)
+	if err != nil {
+		return err
+	}
+	rows, err := source.Query(ctx, "SET character_set_results = binary", "SHOW CREATE EVENT "+name.Quoted(), "SET NAMES utf8mb4")
 	if err != nil {
 		return err
 	}
 	mode, text, charset, collation := rows[0][1], rows[0][3], rows[0][4], rows[0][5]
-	zone, isExact, err := oldserver.TranslateZone(ctx, c.control, conn, rows[0][2], time.Now())
+	zone, isExact, err := oldserver.TranslateZone(ctx, source, conn, rows[0][2], time.Now())
 	if err != nil {
 		return err
 	} else if !isExact {

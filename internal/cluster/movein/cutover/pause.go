@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -24,6 +25,11 @@ const lock = "FLUSH TABLES WITH READ LOCK"
 func (c *cutover) pause(ctx context.Context, t *follow.Turn) ([]*compare.Table, error) {
 	if err := oldserver.Check(ctx, c.control); err != nil { // the first comparison can take hours
 		return nil, err
+	}
+	for _, conn := range c.peers {
+		if err := oldserver.CheckPeer(ctx, conn); err != nil {
+			return nil, fmt.Errorf("check a peer of the old server: %w", err)
+		}
 	}
 	begin, err := c.lock(ctx, t)
 	if err != nil {
@@ -66,11 +72,18 @@ func (c *cutover) lock(ctx context.Context, t *follow.Turn) (time.Time, error) {
 	const attempts, lockTimeout = 5, 1205
 	for attempt := 1; ; attempt++ {
 		begin := time.Now()
-		err := c.control.Exec(ctx, fmt.Sprintf("SET lock_wait_timeout = 2, wait_timeout = %.0f", pauseLimit.Seconds()), lock)
+		err := c.execOnNodes(ctx, fmt.Sprintf("SET lock_wait_timeout = 2, wait_timeout = %.0f", pauseLimit.Seconds()))
+		if err == nil {
+			err = c.lockNodes(ctx)
+		}
 		if err == nil {
 			return begin, nil
 		}
-		if mariadb.Number(err) != lockTimeout || attempt == attempts {
+		if mariadb.Number(err) != lockTimeout {
+			return begin, fmt.Errorf("lock the old server: %w", err)
+		}
+		unlockError := c.execOnNodes(ctx, "UNLOCK TABLES", "SET wait_timeout = 604800, wsrep_sync_wait = 0")
+		if unlockError != nil || attempt == attempts {
 			return begin, fmt.Errorf("lock the old server: %w; end its long statements (SHOW PROCESSLIST)", err)
 		}
 		fmt.Fprintln(c.Progress, "a long statement of the old server holds up the switch; trying again")
@@ -100,25 +113,26 @@ func (c *cutover) compareLocked(ctx context.Context, t *follow.Turn) (last oldse
 	return last, rest, cmp.Or(c.compareRows(ctx, within), c.judge())
 }
 
-// closeOldServer makes each later write of the locked server fail. read_only alone stops no account with all privileges,
-// and only a locked account outlasts a restart. The server is locked again at the end.
+// closeOldServer makes each later write of the locked servers fail. read_only alone stops no account with all privileges,
+// and only a locked account outlasts a restart. The servers are locked again at the end.
 func (c *cutover) closeOldServer(ctx context.Context, t *follow.Turn) error {
-	rows, err := c.control.Query(ctx, "SELECT @@event_scheduler", "SELECT user, host FROM mysql.global_priv WHERE CONCAT(user, '@', host) <> CURRENT_USER()"+
-		" AND JSON_EXTRACT(priv, '$.is_role') IS NULL AND IFNULL(JSON_EXTRACT(priv, '$.account_locked'), '') <> 'true' ORDER BY 1, 2")
+	closing, reopen := "SET GLOBAL read_only = ON, GLOBAL tx_read_only = ON", "SET GLOBAL read_only = OFF, GLOBAL tx_read_only = OFF"
+	var logins, schedulers []string
+	for _, conn := range c.nodes() {
+		rows, err := conn.Query(ctx, "SELECT CURRENT_USER(), @@event_scheduler")
+		if err != nil {
+			return err
+		}
+		logins, schedulers = append(logins, rows[0][0]), append(schedulers, rows[0][1])
+	}
+	if slices.Contains(schedulers, "ON") {
+		reopen += reopenScheduler
+	}
+	accounts, err := readOpenAccounts(ctx, c.control, logins)
 	if err != nil {
 		return err
 	}
-	closing, reopen := "SET GLOBAL read_only = ON, GLOBAL tx_read_only = ON", "SET GLOBAL read_only = OFF, GLOBAL tx_read_only = OFF"
-	if rows[0][0] == "ON" {
-		closing, reopen = closing+", GLOBAL event_scheduler = OFF", reopen+reopenScheduler
-	}
-	var accounts []string
-	for _, row := range rows[1:] {
-		if !dump.IsOwnAccount(row[0] + "@" + row[1]) {
-			accounts = append(accounts, sqltext.QuoteText(row[0])+"@"+sqltext.QuoteText(row[1]))
-		}
-	}
-	statements := []string{"UNLOCK TABLES", fmt.Sprintf("SET sql_log_bin = 0, lock_wait_timeout = %.0f", pauseLimit.Seconds())}
+	var statements []string
 	if reopen += ";"; len(accounts) > 0 {
 		alter := "ALTER USER " + strings.Join(accounts, ", ") + " ACCOUNT "
 		statements = append(statements, alter+"LOCK")
@@ -133,28 +147,78 @@ func (c *cutover) closeOldServer(ctx context.Context, t *follow.Turn) error {
 	c.isClosed = true
 	fmt.Fprintln(c.Progress, "closing the old server; these statements would open it again:", c.Reopen)
 	// The writes that wait must end before the lock does, and a client may connect again before its account is locked.
-	for _, step := range [][]string{{closing}, statements} {
-		if err := c.control.Exec(ctx, step...); err != nil {
+	for i, conn := range c.nodes() {
+		statement := closing
+		if schedulers[i] == "ON" {
+			statement += ", GLOBAL event_scheduler = OFF"
+		}
+		if err := conn.Exec(ctx, statement); err != nil {
 			return err
 		}
-		if err := c.endSessions(ctx); err != nil {
+		if err := c.endSessions(ctx, conn); err != nil {
 			return err
 		}
 	}
-	return c.control.Exec(ctx, lock)
-}
-
-// endSessions ends the sessions of the old server's clients.
-func (c *cutover) endSessions(ctx context.Context) error {
-	own, err := c.old.Query(ctx, "SELECT CONNECTION_ID()")
-	if err != nil {
+	if err := c.execOnNodes(ctx, "UNLOCK TABLES", fmt.Sprintf("SET lock_wait_timeout = %.0f", pauseLimit.Seconds())); err != nil {
 		return err
 	}
-	rows, err := c.control.Query(ctx, "SELECT id FROM information_schema.processlist WHERE id NOT IN (CONNECTION_ID(), "+own[0][0]+")"+
+	// Galera replicates the statement, so a node that is down gets it when it joins.
+	if err := c.control.Exec(ctx, append([]string{"SET sql_log_bin = 0"}, statements...)...); err != nil {
+		return err
+	}
+	for _, conn := range c.peers {
+		if err := checkLocked(ctx, conn, logins); err != nil {
+			return err
+		}
+	}
+	for _, conn := range c.nodes() {
+		if err := c.endSessions(ctx, conn); err != nil {
+			return err
+		}
+	}
+	return c.lockNodes(ctx)
+}
+
+// readOpenAccounts returns the quoted accounts that a switch must still lock. Those of its logins stay open.
+func readOpenAccounts(ctx context.Context, conn *mariadb.Conn, logins []string) (accounts []string, err error) {
+	rows, err := conn.Query(ctx, "SELECT user, host FROM mysql.global_priv WHERE JSON_EXTRACT(priv, '$.is_role') IS NULL"+
+		" AND IFNULL(JSON_EXTRACT(priv, '$.account_locked'), '') <> 'true' ORDER BY 1, 2")
+	for _, row := range rows {
+		if name := row[0] + "@" + row[1]; !dump.IsOwnAccount(name) && !slices.Contains(logins, name) {
+			accounts = append(accounts, sqltext.QuoteText(row[0])+"@"+sqltext.QuoteText(row[1]))
+		}
+	}
+	return accounts, err
+}
+
+// checkLocked waits until a peer has applied the lock of the accounts, and returns an error if it has more of them.
+func checkLocked(ctx context.Context, peer *mariadb.Conn, logins []string) error {
+	if err := oldserver.Sync(ctx, peer); err != nil {
+		return err
+	}
+	open, err := readOpenAccounts(ctx, peer, logins)
+	if len(open) > 0 {
+		return fmt.Errorf("only a peer of the old server has the accounts %s; lock them there after SET wsrep_on = OFF, tx_read_only = OFF",
+			strings.Join(open, ", "))
+	}
+	return err
+}
+
+// endSessions ends the sessions of the clients of one old server.
+func (c *cutover) endSessions(ctx context.Context, conn *mariadb.Conn) error {
+	spared := "CONNECTION_ID()"
+	if conn == c.control {
+		own, err := c.old.Query(ctx, "SELECT CONNECTION_ID()")
+		if err != nil {
+			return err
+		}
+		spared += ", " + own[0][0]
+	}
+	rows, err := conn.Query(ctx, "SELECT id FROM information_schema.processlist WHERE id NOT IN ("+spared+")"+
 		" AND user <> 'system user' AND command NOT IN ('Daemon', 'Binlog Dump')")
 	const isGone = 1094
 	for _, row := range rows {
-		if err := c.control.Exec(ctx, "KILL "+row[0]); err != nil && mariadb.Number(err) != isGone {
+		if err := conn.Exec(ctx, "KILL "+row[0]); err != nil && mariadb.Number(err) != isGone {
 			return err
 		}
 	}
@@ -167,12 +231,14 @@ func (c *cutover) copySequences(ctx context.Context) error {
 		if !t.IsSequence {
 			continue
 		}
-		rows, err := c.control.Query(ctx, "SELECT next_not_cached_value, cycle_count FROM "+t.Name.Quoted())
-		if err == nil {
-			_, err = c.Cluster.Query(ctx, fmt.Sprintf("DO SETVAL(%s, %s, 0, %s)", t.Name.Quoted(), rows[0][0], rows[0][1]))
-		}
-		if err != nil {
-			return fmt.Errorf("set the sequence %s: %w", t.Name, err)
+		for _, conn := range c.nodes() { // SETVAL ignores a value that the sequence has passed
+			rows, err := conn.Query(ctx, "SELECT next_not_cached_value, cycle_count FROM "+t.Name.Quoted())
+			if err == nil {
+				_, err = c.Cluster.Query(ctx, fmt.Sprintf("DO SETVAL(%s, %s, 0, %s)", t.Name.Quoted(), rows[0][0], rows[0][1]))
+			}
+			if err != nil {
+				return fmt.Errorf("set the sequence %s: %w", t.Name, err)
+			}
 		}
 	}
 	return nil

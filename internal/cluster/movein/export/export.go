@@ -1,4 +1,4 @@
-// Package export makes a dump of a standalone MariaDB that has what mariadb-dump alone loses: all digits of
+// Package export makes a dump of an old MariaDB server that has what mariadb-dump alone loses: all digits of
 // FLOAT values, the history of system-versioned tables, characters of four bytes in labels and defaults,
 // roles without an administrator, and the grants to PUBLIC. mariadb-dump writes everything else.
 package export
@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"holdfast/internal/cluster/movein/dump"
+	"holdfast/internal/cluster/movein/oldserver"
 	"holdfast/internal/program"
 	"holdfast/internal/sqltext"
 )
@@ -61,6 +62,9 @@ func (s Server) query(ctx context.Context, statements string) ([][]string, error
 // Dump writes the accounts and some databases, or all if none is named. Unless it is followed, the server accepts no
 // writes meanwhile.
 func (s Server) Dump(ctx context.Context, databases []string, out io.Writer) error {
+	if err := oldserver.CheckLogin(ctx, s.Login); err != nil {
+		return err
+	}
 	if _, err := s.query(ctx, ""); err != nil {
 		remedy := "correct " + s.Login
 		if strings.Contains(err.Error(), "2026") {

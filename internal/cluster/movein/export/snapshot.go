@@ -3,6 +3,7 @@ package export
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -35,6 +36,9 @@ func (s Server) writeSnapshot(ctx context.Context, w *bufio.Writer) error {
 	if err != nil {
 		return err
 	}
+	if begin.Node, err = oldserver.ReadNode(ctx, conn); err != nil {
+		return err
+	}
 	tables, err := s.readTables(ctx, nil)
 	if err != nil {
 		return fmt.Errorf("list the columns of the old server: %w", err)
@@ -48,6 +52,10 @@ func (s Server) writeSnapshot(ctx context.Context, w *bufio.Writer) error {
 	}
 	reader := s.open(ctx)
 	defer reader.close()
+	identity, err := reader.query(oldserver.NodeQuery + ";")
+	if err = cmp.Or(err, begin.Node.Check(identity)); err != nil {
+		return err
+	}
 	position, err := s.beginSnapshot(ctx, reader, tables, w)
 	if err != nil {
 		return err
@@ -76,6 +84,9 @@ func (s Server) writeSnapshot(ctx context.Context, w *bufio.Writer) error {
 		return fmt.Errorf("read the range of times of the old server: %w", err)
 	}
 	start := oldserver.Start{Position: position, IsAfter2038: rows[0][0] == "1"}
+	if start.Cluster, err = oldserver.ReadCluster(ctx, conn); err != nil {
+		return fmt.Errorf("identify the old server: %w", err)
+	}
 	if i := slices.IndexFunc(tables, func(t *table) bool { return t.hasHistory }); i >= 0 {
 		start.Versioned = tables[i].name.String()
 	}
@@ -144,7 +155,7 @@ func scanLog(ctx context.Context, old oldserver.Server, from, to oldserver.Posit
 			}
 		}
 		if e.Kind != oldserver.Rows && e.Kind != oldserver.Savepoint && !e.End.IsBefore(to) {
-			to.Created = e.End.Created
+			to.Created, to.Node = e.End.Created, e.End.Node
 			return to, nil
 		}
 	}

@@ -36,8 +36,11 @@ func NewFollower(ctx context.Context, cluster mariadb.Client, login string) (f F
 // Check returns an error unless the old server can be followed from the position of the cluster.
 func (f Follower) Check(ctx context.Context) error {
 	var r row
+	var own string
 	if err := withSession(ctx, f.Cluster, func(conn *mariadb.Conn) (err error) {
-		r, err = readRow(ctx, conn, "")
+		if r, err = readRow(ctx, conn, ""); err == nil {
+			own, err = oldserver.ReadCluster(ctx, conn)
+		}
 		return err
 	}); err != nil {
 		return err
@@ -47,6 +50,9 @@ func (f Follower) Check(ctx context.Context) error {
 		return err
 	}
 	defer old.Close()
+	if other, err := oldserver.ReadCluster(ctx, old); err != nil || other == own {
+		return cmp.Or(err, oldserver.ErrSameCluster)
+	}
 	if err := oldserver.Check(ctx, old); err != nil {
 		return err
 	}

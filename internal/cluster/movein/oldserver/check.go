@@ -27,21 +27,46 @@ func checkVersion(version string) error {
 
 // facts are what decides whether the binary log of a server has all of its writes.
 type facts struct {
-	variables  map[string]string
-	isFiltered bool
-	isReplica  bool
-	privileges []string // the global ones of the login
+	variables   map[string]string
+	isFiltered  bool
+	isReplica   bool
+	isPeer      bool     // its log is not read
+	privileges  []string // the global ones of the login
+	localTables []string // of a Galera node, with rows that its peers do not have
 }
 
 // Check returns an error if a server could have writes that the cluster would not get, or that the switch could not end.
 func Check(ctx context.Context, conn *mariadb.Conn) error {
-	variables, err := conn.Values(ctx, "SHOW GLOBAL VARIABLES WHERE variable_name IN ('log_bin', 'binlog_format', 'binlog_row_image', 'log_bin_compress', 'wsrep_on')")
+	f, err := readFacts(ctx, conn)
+	if err != nil {
+		return err
+	}
+	return f.check()
+}
+
+// CheckPeer is Check for a Galera node whose log is not read.
+func CheckPeer(ctx context.Context, conn *mariadb.Conn) error {
+	f, err := readFacts(ctx, conn)
+	if err != nil {
+		return err
+	}
+	f.isPeer = true
+	return f.check()
+}
+
+const localTablesQuery = "SELECT CONCAT(table_schema, '.', table_name) FROM information_schema.tables WHERE " + isGalera +
+	" AND table_schema NOT IN ('mysql', 'sys', 'information_schema', 'performance_schema') AND engine <> 'InnoDB' ORDER BY 1 LIMIT 10"
+
+func readFacts(ctx context.Context, conn *mariadb.Conn) (facts, error) {
+	variables, err := conn.Values(ctx,
+		"SHOW GLOBAL VARIABLES WHERE variable_name IN ('log_bin', 'binlog_format', 'binlog_row_image', 'log_bin_compress')")
+	tables, tablesError := conn.Query(ctx, localTablesQuery)
 	status, statusError := conn.Query(ctx, "SHOW MASTER STATUS")
 	sources, sourcesError := conn.Query(ctx, "SHOW ALL SLAVES STATUS")
 	grants, grantsError := conn.Query(ctx, "SHOW GRANTS")
-	for _, err := range []error{err, statusError, sourcesError, grantsError} {
+	for _, err := range []error{err, tablesError, statusError, sourcesError, grantsError} {
 		if err != nil {
-			return fmt.Errorf("read the settings of the old server: %w; use an account with all privileges", err)
+			return facts{}, fmt.Errorf("read the settings of the old server: %w; use an account with all privileges", err)
 		}
 	}
 	f := facts{variables: variables, isFiltered: len(status) > 0 && status[0][2]+status[0][3] != "", isReplica: len(sources) > 0}
@@ -50,7 +75,8 @@ func Check(ctx context.Context, conn *mariadb.Conn) error {
 			f.privileges = append(f.privileges, strings.Split(list, ", ")...)
 		}
 	}
-	return f.check()
+	f.localTables = slices.Concat(tables...)
+	return f, nil
 }
 
 // check returns all obstacles at once, because most remedies need a restart.
@@ -62,12 +88,13 @@ func (f facts) check() error {
 		}
 	}
 	v := f.variables
-	refuseIf(v["wsrep_on"] == "ON", "is a node of a Galera cluster, whose writes the switch cannot end; correct the login, or move with a pause")
+	refuseIf(len(f.localTables) > 0, "is a Galera node, and its peers can have other rows in tables that are not InnoDB, such as "+
+		strings.Join(f.localTables, ", ")+"; convert them to InnoDB, or drop them")
 	refuseIf(f.isReplica, "is a replica, whose writes the switch cannot end; follow its primary, or run RESET SLAVE ALL if it no longer has one")
-	refuseIf(v["log_bin"] != "ON", "has no binary log; add log_bin to its option file, and restart it")
+	refuseIf(!f.isPeer && v["log_bin"] != "ON", "has no binary log; add log_bin to its option file, and restart it")
 	refuseIf(v["binlog_format"] != "ROW", "has binlog_format="+v["binlog_format"]+"; "+RowFormatRemedy)
 	refuseIf(v["binlog_row_image"] != "FULL", "logs only parts of its rows; set binlog_row_image=FULL, and let all clients connect again")
-	refuseIf(v["log_bin_compress"] == "ON", "compresses its binary log; set log_bin_compress=OFF")
+	refuseIf(!f.isPeer && v["log_bin_compress"] == "ON", "compresses its binary log; set log_bin_compress=OFF")
 	refuseIf(f.isFiltered, "does not log all databases; remove binlog_do_db and binlog_ignore_db from its option file, and restart it")
 	// With fewer, the dump and the comparison would not even see some tables.
 	refuseIf(!slices.Contains(f.privileges, "ALL PRIVILEGES"), "does not give all privileges to the account of the login; run GRANT ALL ON *.* for it")

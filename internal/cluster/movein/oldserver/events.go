@@ -53,7 +53,9 @@ const (
 // decoder turns the events of one connection into those of a follower.
 type decoder struct {
 	position    Position
+	offset      uint32 // after the last event
 	nextFile    string
+	isClosed    bool // the file has had its last event, which a crash omits
 	hasChecksum bool
 	tables      map[string][]byte // the table maps of the transaction, by the number of the table
 }
@@ -70,7 +72,8 @@ func (d *decoder) decode(raw []byte) (Event, error) {
 		return Event{}, errDamaged
 	}
 	kind, end := raw[typeField], binary.LittleEndian.Uint32(raw[endField:])
-	e := Event{Time: time.Unix(int64(binary.LittleEndian.Uint32(raw)), 0), End: Position{d.position.File, end, d.position.Created}}
+	e := Event{Time: time.Unix(int64(binary.LittleEndian.Uint32(raw)), 0), End: d.position}
+	e.End.Offset = end
 	content, isIntact := raw[:len(raw)-checksumSize], hasChecksum(raw)
 	switch {
 	case kind == formatEvent:
@@ -84,16 +87,24 @@ func (d *decoder) decode(raw []byte) (Event, error) {
 	case !isIntact:
 		return Event{}, errDamaged
 	}
+	if end == 0 && kind != rotateEvent { // since MariaDB 11.4, the events inside a transaction do not have their end
+		e.End.Offset = d.offset + binary.LittleEndian.Uint32(raw[sizeField:])
+	}
+	d.offset = e.End.Offset
 	var err error
 	switch kind {
+	case stopEvent: // the position stays before it, so that the next connection sees it, too
+		d.isClosed = true
+		return Event{}, nil
 	case rotateEvent:
+		d.isClosed = d.isClosed || end != 0 // the server also makes one up before each file
 		d.nextFile = string(content[min(len(content), headerSize+8):])
 		return Event{}, nil
 	case gtidEvent, annotateEvent, intvarEvent, randEvent, userVarEvent: // the statement follows
 		return Event{}, nil
 	case tableMapEvent, writeEvent, updateEvent, deleteEvent:
 		return d.decodeRows(raw, e)
-	case xidEvent, stopEvent, checkpointEvent, gtidListEvent:
+	case xidEvent, checkpointEvent, gtidListEvent:
 		e.Kind = Commit
 	case queryEvent:
 		if e, err = decodeQuery(content[headerSize:], e); err != nil || e.Kind == 0 || e.Kind == Savepoint {
@@ -121,8 +132,13 @@ func hasChecksum(raw []byte) bool {
 func (d *decoder) beginFile(raw []byte, e Event) (Event, error) {
 	created := uint32(e.Time.Unix()) //nolint:gosec // it was one
 	if d.nextFile != d.position.File {
-		d.position = Position{File: d.nextFile, Offset: e.End.Offset}
+		// Galera goes on from the position in InnoDB, which after a crash can be before or after the end of the log.
+		if d.position.Node != (Node{}) && !d.isClosed {
+			return Event{}, fmt.Errorf("%s has crashed, so its log can lack writes, or have them twice; dump and import again", d.position.Node)
+		}
+		d.position = Position{File: d.nextFile, Offset: e.End.Offset, Node: d.position.Node}
 	}
+	d.offset, d.isClosed = d.position.Offset, false
 	if d.position.Created != 0 && d.position.Created != created {
 		return Event{}, errors.New("the file is not the one that the dump or the cluster has read; correct the login, or after RESET MASTER dump and import again")
 	}

@@ -21,7 +21,7 @@ var ErrLog = errors.New("the binary log of the old server cannot be followed")
 
 // dumpSetup asks for the events as they are in the log. The server must wait while the cluster runs a long statement.
 const dumpSetup = "SET @master_binlog_checksum = @@global.binlog_checksum, @mariadb_slave_capability = 4," +
-	" @master_heartbeat_period = 1000000000, net_write_timeout = 86400"
+	" @master_heartbeat_period = 1000000000, net_write_timeout = 86400, time_zone = '+00:00', sql_select_limit = 1, wsrep_sync_wait = 0"
 
 // Log returns the events after a position, and waits for new ones. It ends only with an error, also when ctx ends.
 func (s Server) Log(ctx context.Context, from Position) iter.Seq2[Event, error] {
@@ -46,6 +46,9 @@ func (s Server) readLog(ctx context.Context, from Position, use func(Event) bool
 	defer socket.Close()
 	defer context.AfterFunc(ctx, func() { socket.Close() })()
 	if _, err := conn.Execute(dumpSetup); err != nil {
+		return err
+	}
+	if err := checkNode(conn, from.Node); err != nil {
 		return err
 	}
 	// The server disconnects a replica with the same number, so this one is far from those that people choose.
@@ -74,6 +77,22 @@ func (s Server) readLog(ctx context.Context, from Position, use func(Event) bool
 			return nil
 		}
 	}
+}
+
+// checkNode checks the server of the very connection that reads the log, because the next one can lead to another server.
+func checkNode(conn *client.Conn, want Node) error {
+	result, err := conn.Execute(NodeQuery)
+	if err != nil {
+		return err
+	}
+	defer result.Close()
+	rows := make([][]string, len(result.Values))
+	for i, values := range result.Values {
+		for _, value := range values {
+			rows[i] = append(rows[i], string(value.AsString()))
+		}
+	}
+	return want.Check(rows)
 }
 
 // explain adds the remedy to the server's refusal to send its log.

@@ -1,5 +1,5 @@
-// Package oldserver reads the standalone server that a cluster follows: its login, whether it can be followed, and its
-// binary log.
+// Package oldserver reads the server that a cluster follows: its login, whether it can be followed, its binary log, and its
+// peers if it is a Galera node.
 package oldserver
 
 import (
@@ -24,18 +24,41 @@ type Server struct{ login mariadb.Login }
 
 // Read returns the server of an option file with the section [client].
 func Read(ctx context.Context, path string) (Server, error) {
-	if _, err := os.ReadFile(path); err != nil {
-		return Server{}, fmt.Errorf("read the login: %w; give the option file for the old server", err)
-	}
-	printed, err := program.Tool("my_print_defaults", "--defaults-file="+path, "client", "client-server", "client-mariadb").Run(ctx)
+	list, err := readOptions(ctx, path)
 	if err != nil {
-		return Server{}, fmt.Errorf("read the login %s: %w", path, err)
+		return Server{}, err
 	}
-	login, err := parseLogin(options.ParseDefaults(printed, ""))
+	login, err := parseLogin(list)
 	if err != nil {
 		return Server{}, fmt.Errorf("read the login %s: %w", path, err)
 	}
 	return Server{login}, nil
+}
+
+// CheckLogin returns an error if an option file names no server, so that a client would use that of this node.
+func CheckLogin(ctx context.Context, path string) error {
+	list, err := readOptions(ctx, path)
+	if err != nil {
+		return err
+	}
+	if _, err := parseLogin(list); errors.Is(err, errNoServer) { // the client judges the other options
+		return fmt.Errorf("read the login %s: %w", path, err)
+	}
+	return nil
+}
+
+var errNoServer = errors.New("it names no server; add the line host = NAME to the section [client], or 127.0.0.1 for this machine")
+
+// readOptions returns the options that a client reads from a file.
+func readOptions(ctx context.Context, path string) (options.List, error) {
+	if _, err := os.ReadFile(path); err != nil {
+		return nil, fmt.Errorf("read the login: %w; give the option file for the old server", err)
+	}
+	printed, err := program.Tool("my_print_defaults", "--defaults-file="+path, "client", "client-server", "client-mariadb").Run(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("read the login %s: %w", path, err)
+	}
+	return options.ParseDefaults(printed, ""), nil
 }
 
 // parseLogin returns the login in the options of a client.
@@ -44,7 +67,7 @@ func parseLogin(list options.List) (l mariadb.Login, err error) {
 	l.User, l.Password = cmp.Or(list.Get("user"), "root"), list.Get("password")
 	if host == "localhost" && !strings.EqualFold(list.Get("protocol"), "tcp") {
 		if l.Socket = list.Get("socket"); l.Socket == "" { // the default is the socket of the cluster's own server
-			return l, errors.New("it names no server; add the line host = NAME to the section [client], or 127.0.0.1 for this machine")
+			return l, errNoServer
 		}
 		return l, nil
 	}

@@ -53,7 +53,7 @@ func TestObstacles(t *testing.T) {
 		"<nil>":              func(*facts) {},
 		"add log_bin":        func(f *facts) { f.variables["log_bin"] = "OFF" },
 		"binlog_row_image":   func(f *facts) { f.variables["binlog_row_image"] = "MINIMAL" },
-		"a Galera cluster":   func(f *facts) { f.variables["wsrep_on"] = "ON" },
+		"such as a.b":        func(f *facts) { f.localTables = []string{"a.b"} },
 		"binlog_ignore_db":   func(f *facts) { f.isFiltered = true },
 		"follow its primary": func(f *facts) { f.isReplica = true },
 		"GRANT ALL":          func(f *facts) { f.privileges = []string{"SELECT", "SUPER"} },

@@ -20,6 +20,7 @@ type Position struct {
 	// Created is the time at which the server began the file, or 0 if it is not known. It tells the file from one of
 	// another server, or from one after RESET MASTER.
 	Created uint32 `json:"created"`
+	Node    Node   `json:"node,omitzero"`
 }
 
 // Start is what a dump says about following its server.
@@ -27,7 +28,8 @@ type Start struct {
 	Position
 	Versioned string `json:"versioned"` // one of the system-versioned tables
 	// IsAfter2038 means that the server has times after 2038, and so marks the current version of a row with another one.
-	IsAfter2038 bool `json:"after_2038"`
+	IsAfter2038 bool   `json:"after_2038"`
+	Cluster     string `json:"cluster,omitzero"` // the UUID of an old Galera cluster
 }
 
 // Check returns an error if a cluster cannot apply the rows of the log.
