@@ -95,8 +95,8 @@ line, and 3 if the import has ended, but the server has changed values.`,
 func dumpCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "dump --login LOGIN [OPTION...] FILE [DATABASE...]",
-		Short: "dump a standalone server exactly, for import",
-		Long: `Writes the accounts and the named databases of a standalone MariaDB into FILE,
+		Short: "dump an old server exactly, for import",
+		Long: `Writes the accounts and the named databases of an old MariaDB server into FILE,
 which only its owner can read. Without a DATABASE it writes all databases, and
 "-" as FILE is standard output. The server accepts no writes meanwhile.
 
