@@ -63,7 +63,7 @@ type followStatus struct {
 
 // testFollowing runs the commands of the guide moving-in.md against a server on another machine.
 func testFollowing(t *testing.T, f *fixture) {
-	old, guide := lab.Spare(), readGuideBlocks(t, "moving-in.md", 7)
+	old, guide := lab.Spare(), readGuideBlocks(t, "moving-in.md", 8)
 	shell := func(node, commands string) string {
 		t.Helper()
 		return f.runWithTimeout(t, 4*defaultTimeout, node, "bash", "-o", "pipefail", "-ec", "exec 2>&1\n"+commands, old.Address)

@@ -75,7 +75,7 @@ const historyQuery = "SELECT CAST(price AS DOUBLE), row_start, row_end FROM shop
 // testMovingIn moves with a pause, as the guide moving-in.md describes it, and then imports other dumps of the same server.
 func testMovingIn(t *testing.T, f *fixture) {
 	const ownAccounts = "SELECT * FROM mysql.global_priv WHERE host = 'localhost' ORDER BY user"
-	guide := readGuideBlocks(t, "moving-in.md", 7)
+	guide := readGuideBlocks(t, "moving-in.md", 8)
 	dryRun, doImport, _ := strings.Cut(guide[2].commands, "\n")
 	doDump := strings.Replace(guide[1].commands, " --follow", "", 1)
 	oldChecksum := strings.Replace(guide[6].commands, "mariadb-dump", "mariadb-dump --defaults-file=/root/old-server.cnf", 1)
