@@ -186,7 +186,6 @@ func (m *galeraMove) testGaps(t *testing.T) {
 	m.old.Kill()
 	m.other.Query(t, "INSERT INTO shop.orders VALUES (-4)")
 	m.old.Restart(t)
-	// Whether a node gets an SST after a crash depends on its last write.
 	checkError(t, m.catchUp(t.Context(), t, m.cluster.Client()), "its log can lack writes")
 	m.importOld(t)
 	m.old.Stop()
