@@ -27,6 +27,9 @@ const (
 	cookieOffset                            = 44 // in a message
 )
 
+// ErrUnsupported means that the kernel has refused a list.
+var ErrUnsupported = errors.New("the kernel does not list TCP connections; load the module tcp_diag")
+
 // memberSegments is the number of received packets with data from which a connection counts as that of a member.
 // A failed attempt to connect, a duplicate connection that Galera closes after its handshake, and the connection
 // of an agent that tests the port have fewer. So two agents cannot keep each other busy.
@@ -99,10 +102,11 @@ func (s Socket) Receive() (connections []Connection, isLast bool, err error) {
 	}
 	messages, err := syscall.ParseNetlinkMessage(s.buffer[:size])
 	for _, m := range messages {
-		if m.Header.Type == unix.NLMSG_ERROR {
-			return nil, false, errors.New("the kernel does not list TCP connections; load the module tcp_diag")
-		}
 		isLast = m.Header.Type == unix.NLMSG_DONE
+		hasErrorNumber := isLast && len(m.Data) >= 4 && binary.NativeEndian.Uint32(m.Data) != 0
+		if m.Header.Type == unix.NLMSG_ERROR || hasErrorNumber {
+			return nil, false, ErrUnsupported
+		}
 		if c, ok := parseConnection(m.Data); ok && c.Segments >= memberSegments {
 			connections = append(connections, c)
 		}

@@ -22,8 +22,8 @@ type Link struct {
 
 // Group is what the server has last reported in a primary view.
 type Group struct {
-	Members            int // with this server
-	Keepalive, Suspect time.Duration
+	Members   int // with this server
+	Keepalive time.Duration
 }
 
 // Contact is the evidence that no successor can serve. The peers exclude a node when they have received nothing from it, and TCP's
@@ -31,7 +31,7 @@ type Group struct {
 type Contact struct {
 	at           time.Time // until then, too many peers had data from this node to form a primary component without it
 	received     map[netip.Addr]time.Time
-	acknowledged map[uint64]uint64 // of each link, at the last reading
+	acknowledged map[uint64]uint64 // of each link that counts, at the last reading
 }
 
 // NoteProof records that the node was in the primary component at a time.
@@ -41,17 +41,21 @@ func (c *Contact) NoteProof(at time.Time) {
 	}
 }
 
-// NoteLinks records a reading of all links. After a silence that was long enough for an exclusion, only a proof counts: the peers
-// also acknowledge the data of a node that has missed their writes.
+// NoteLinks records a reading of all links. The peers close their links to a node that they exclude, and they also acknowledge its
+// data on later ones. So a link counts only if it has existed while the node was in contact.
 func (c *Contact) NoteLinks(links []Link, g Group, now time.Time) {
-	acknowledged := map[uint64]uint64{}
 	if c.received == nil {
 		c.received = map[netip.Addr]time.Time{}
 	}
+	acknowledged := map[uint64]uint64{}
 	for _, l := range links {
+		last, isKnown := c.acknowledged[l.ID]
+		if !isKnown && !now.Before(c.Until(g)) {
+			continue
+		}
 		acknowledged[l.ID] = l.Acknowledged
 		// A peer that receives nothing still sends packets, but they acknowledge no new data.
-		isReceived := l.IsDelivered || l.Acknowledged > c.acknowledged[l.ID]
+		isReceived := l.IsDelivered || l.Acknowledged > last
 		if at := now.Add(-l.Idle); isReceived && at.After(c.received[l.Peer]) {
 			c.received[l.Peer] = at
 		}
@@ -59,7 +63,7 @@ func (c *Contact) NoteLinks(links []Link, g Group, now time.Time) {
 	c.acknowledged = acknowledged
 	newest := append(slices.Collect(maps.Values(c.received)), now) // this node has its own data
 	slices.SortFunc(newest, func(a, b time.Time) int { return b.Compare(a) })
-	if half := (g.Members + 1) / 2; half >= 1 && half <= len(newest) && newest[half-1].Sub(c.at) < g.Suspect {
+	if half := (g.Members + 1) / 2; half >= 1 && half <= len(newest) {
 		c.NoteProof(newest[half-1])
 	}
 }

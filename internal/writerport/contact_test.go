@@ -55,11 +55,11 @@ func TestContact(t *testing.T) {
 		"the connections are reset":    {peers: []peerState{during(lasting, closed), during(lasting, closed)}, from: 1200 * ms},
 		"the server hangs":             {peers: []peerState{during(lasting, hung), during(lasting, hung)}, from: 1200 * ms},
 
-		"a short silence":        {peers: []peerState{during(400*ms, cut), lost}, from: 1200 * ms, until: 1400 * ms},
-		"the node may have left": {peers: []peerState{during(600*ms, cut), during(600*ms, cut)}, from: 1200 * ms},
-		"it has not left":        {peers: []peerState{during(600*ms, cut), lost}, proof: 2000 * ms, from: 1200 * ms, until: 2000 * ms},
+		"the same link goes on":  {peers: []peerState{during(900*ms, cut), lost}, from: 1200 * ms, until: 1900 * ms},
+		"a peer connects again":  {peers: []peerState{during(600*ms, closed), lost}, from: 1200 * ms},
+		"a causal read succeeds": {peers: []peerState{during(600*ms, closed), lost}, proof: 2000 * ms, from: 1200 * ms, until: 2000 * ms},
 	} {
-		start, group := time.Unix(1e9, 0), Group{Members: len(c.peers) + 1, Keepalive: 100 * ms, Suspect: 500 * ms}
+		start, group := time.Unix(1e9, 0), Group{Members: len(c.peers) + 1, Keepalive: 100 * ms}
 		var contact Contact
 		contact.NoteProof(start)
 		var from, until time.Duration
@@ -77,6 +77,8 @@ func TestContact(t *testing.T) {
 			}
 			contact.NoteLinks(links, group, now)
 			switch isHeld := !now.Before(contact.Until(group)); {
+			case isHeld && until != never:
+				t.Fatalf("%s: the clients wait again at %v", name, at)
 			case isHeld && from == never:
 				from = at
 			case !isHeld && from != never && until == never:

@@ -88,10 +88,11 @@ func (g *Guard) run(ctx context.Context, p writerport.Port, server *serverWatch)
 		contact.NoteProof(report.provenAt)
 		now := time.Now()
 		links, err := listLinks(ctx, report.port)
-		if err != nil { // a kernel that does not list connections must not stop all clients
+		if err == nil {
+			contact.NoteLinks(links, report.Group, now)
+		} else if errors.Is(err, sockdiag.ErrUnsupported) { // that must not stop all clients
 			contact.NoteProof(now)
 		}
-		contact.NoteLinks(links, report.Group, now)
 		until := contact.Until(report.Group)
 		pause = min(writerport.LongestSilence(report.Keepalive)/3, holdTime/2)
 		switch {
@@ -100,7 +101,7 @@ func (g *Guard) run(ctx context.Context, p writerport.Port, server *serverWatch)
 			server.requestProof()
 		case !heldSince.IsZero():
 			err = errors.Join(err, hold(p, false))
-			if now.Sub(heldSince) > report.Suspect { // a busy server has many short ones
+			if now.Sub(heldSince) > holdTime/2 { // a busy server has many short ones
 				go g.logHold(heldSince) // the journal may wait for a disk
 			}
 			heldSince = time.Time{}

@@ -104,8 +104,10 @@ func (s *serverWatch) read(ctx context.Context, conn *mariadb.Conn, needsProof b
 	timers, timersErr := options.ParseTimers(values["options"])
 	address := options.ParseProvider(values["options"]).Get("gmcast.listen_addr")
 	port, portErr := strconv.ParseUint(address[strings.LastIndex(address, ":")+1:], 10, 16)
-	if errors.Join(weightErr, sizeErr, timersErr, portErr) == nil && members > 0 { // otherwise the server is outside of the primary component
-		next.Group, next.port = writerport.Group{Members: members, Keepalive: timers.Keepalive, Suspect: timers.Suspect}, uint16(port)
+	if values["options"] == "" { // in maintenance mode, an operator can run the server without Galera
+		s.last.Store(nil)
+	} else if errors.Join(weightErr, sizeErr, timersErr, portErr) == nil && members > 0 { // it is in the primary component
+		next.Group, next.port = writerport.Group{Members: members, Keepalive: timers.Keepalive}, uint16(port)
 		s.last.Store(&next)
 	}
 	return nil
