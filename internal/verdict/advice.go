@@ -5,6 +5,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	"holdfast/internal/findings"
 	"holdfast/internal/fitness"
@@ -35,16 +36,18 @@ func (j judgement) waits(v Verdict) []Wait {
 		case n.Role == Offline && needsNodes:
 			add(n.Name+", which is offline", "switch it on; if it runs, run: pcs cluster start "+n.Name)
 		case n.Role == Standby && needsNodes:
-			add(n.Name+", which is in standby", "run: pcs node unstandby "+n.Name)
+			add(j.standbyWait(n))
 		}
 		if n.IsOnline && len(n.Exhausted) > 0 {
 			add("the failures of "+join(n.Exhausted)+" on "+n.Name+" to expire", "to try again at once, run: pcs resource cleanup")
 		}
 	}
 	if j.Disabled != "" {
-		add(j.Disabled+", which is disabled", "run: pcs resource enable "+j.Disabled)
+		add(j.disabledWait())
 	}
-	if j.IsUnmanaged {
+	if j.IsUnmanaged && j.Change.IsRunning {
+		add(j.Change.wait())
+	} else if j.IsUnmanaged {
 		add("the end of the maintenance", "run: pcs property set maintenance-mode=false, or pcs resource manage for the resource")
 	}
 	if w := j.writer.Wait; w != nil && w.LastHolder == "" {
@@ -96,11 +99,12 @@ func (j judgement) corosyncWaits() []Wait {
 }
 
 // warnings returns each problem, also those that need no operator yet.
-func (j judgement) warnings(v Verdict) []string {
-	warnings := []string{}
+func (j judgement) warnings(v Verdict) []Problem {
+	var problems []Problem
 	for i, n := range j.Nodes {
-		warnings = append(warnings, j.nodeWarnings(n, v.Nodes[i])...)
+		problems = append(problems, j.nodeWarnings(n, v.Nodes[i])...)
 	}
+	var warnings []string
 	for _, ip := range v.FloatingIPs {
 		if w := ip.Wait; w != nil {
 			warnings = append(warnings, fmt.Sprintf("the floating IP %s %s; %s", ip.Address, w, w.Remedy))
@@ -116,51 +120,71 @@ func (j judgement) warnings(v Verdict) []string {
 	if holders := j.names(serves); len(holders) > 1 {
 		warnings = append(warnings, fmt.Sprintf("%s have the floating IP %s; if this lasts, delete it on the node on which pcs status does not show it", join(holders), j.writer.Address))
 	}
-	return append(warnings, j.Problems...)
+	for _, text := range append(warnings, j.Problems...) {
+		problems = append(problems, j.clusterWarning(text, problems))
+	}
+	if c := j.Change; c.Action != "" && !c.IsRunning {
+		problems = append(problems, newWarning("holdfast-cluster "+c.Action+" needs an operator", ordinary))
+	}
+	return problems
 }
 
 // DifferenceRemedy names no node, because a repair gives up what the other nodes have.
 const DifferenceRemedy = "if this lasts, decide which node is right, and run: holdfast-cluster repair --from NODE"
 
-func (j judgement) nodeWarnings(facts NodeFacts, n Node) []string {
-	var warnings []string
-	add := func(text string) { warnings = append(warnings, withoutLossOfData(text)) }
+func (j judgement) nodeWarnings(facts NodeFacts, n Node) []Problem {
+	var warnings []Problem
+	add := func(text string) {
+		p := newWarning(withoutLossOfData(text), ordinary)
+		p.Node = n.Name
+		warnings = append(warnings, p)
+	}
+	addAs := func(kind string, patience time.Duration, text string) {
+		warnings = append(warnings, Problem{Key: kind + " " + n.Name, Text: withoutLossOfData(text), Level: Warning, Node: n.Name, Patience: patience})
+	}
+	addAbsence := func(text string) { warnings = append(warnings, facts.absence(text)) }
 	switch {
 	case n.Fencing == FencingFailed:
-		add("the fencing of " + n.Name + " has failed; " + findings.FencingRemedy(n.Name))
+		warnings = append(warnings, newWarning("the fencing of "+n.Name+" has failed; "+findings.FencingRemedy(n.Name), urgent))
 	case n.Role == Unclean:
-		add(findings.Unfenced(n.Name).String())
+		addAbsence(findings.Unfenced(n.Name).String())
 	case n.Role != Promoted:
-		add(n.Name + " does not serve: " + string(n.Role) + facts.Failure)
+		addAbsence(n.Name + " does not serve: " + string(n.Role) + facts.Failure)
 	case n.Fitness == string(fitness.Unfit):
-		add(n.Name + " is unfit")
+		addAbsence(n.Name + " is unfit")
 	case facts.Report == nil && !j.IsCorosyncSilent:
-		add(n.Name + " does not report, so its server and its settings are unknown; run as root, and start or upgrade holdfast-cluster.service there")
+		addAbsence(n.Name + " does not report, so its server and its settings are unknown; run as root, and start or upgrade holdfast-cluster.service there")
 	case facts.Report != nil && facts.server() == nil:
-		add("the state of the server of " + n.Name + " is unknown: " + facts.Report.ServerError + "; run holdfast-cluster check there")
+		addAbsence("the state of the server of " + n.Name + " is unknown: " + facts.Report.ServerError + "; run holdfast-cluster check there")
 	}
 	if facts.Report != nil && facts.Report.IsTakeoverSilent {
 		add("holdfast-takeover.service hangs on " + n.Name + ", so that node takes part in no early takeover; run there: systemctl restart holdfast-takeover")
 	}
 	if n.LinkProblem != "" {
-		add(n.Name + ": " + n.LinkProblem)
+		addAs("link", ordinary, n.Name+": "+n.LinkProblem)
 	}
 	if d := n.Difference; d.Count > 0 && n.Name == j.holder {
-		add(d.Describe(n.Name) + ", and has the floating IP, so clients do not see what " + d.From + " has; " + DifferenceRemedy)
+		addAs("difference", ordinary, d.Describe(n.Name)+", and has the floating IP, so clients do not see what "+d.From+" has; "+DifferenceRemedy)
 	} else if d.Count > 0 {
-		add(d.Describe(n.Name) + "; " + DifferenceRemedy)
+		addAs("difference", ordinary, d.Describe(n.Name)+"; "+DifferenceRemedy)
 	}
 	if n.Outvoted != "" {
-		add(n.Outvoted + "; its client may have got a wrong answer, so look at the object")
+		addAs("outvoted", urgent, n.Outvoted+"; its client may have got a wrong answer, so look at the object")
 	}
 	for _, disk := range n.Disks {
-		if f := disk.Judge(n.Name); f.Grade != findings.OK {
-			add(f.String())
+		if disk.Judge(n.Name).Grade != findings.OK {
+			warnings = append(warnings, diskProblem("disk", n.Name, disk))
 		}
+	}
+	if facts.Report != nil && len(facts.Report.FullDirectories) > 0 {
+		addAs("room", urgent, FullDirectories(n.Name, facts.Report.FullDirectories))
+	}
+	if r := facts.restore(); r.Kind != "" && !r.IsRunning {
+		add("the restore on " + n.Name + " was interrupted; " + r.remedy(n.Name))
 	}
 	if !n.CertificateEnd.IsZero() {
 		if f := findings.Certificate("the certificate of "+n.Name, n.CertificateEnd, j.Now, "run holdfast-cluster check there"); f.Grade != findings.OK {
-			add(f.String())
+			addAs("certificate", ordinary, f.String())
 		}
 	}
 	return warnings

@@ -1,28 +1,32 @@
 package verdict_test
 
 import (
-	"slices"
 	"testing"
 
 	"holdfast/internal/findings"
+	"holdfast/internal/fitness"
 	"holdfast/internal/verdict"
 )
 
-// TestEachFullerDiskIsNews: the level is a warning from the second step on.
-func TestEachFullerDiskIsNews(t *testing.T) {
-	c := healthy()
-	last := verdict.Judge(c.Facts).Gist()
-	for _, step := range []struct {
-		node, free int
-		isNews     bool
-	}{{1, 21, false}, {1, 20, true}, {1, 6, false}, {2, 20, true}, {2, 5, true}, {2, 1, false}, {2, 50, true}} {
-		disk := findings.Disk{Directory: "/d", Size: 100, Free: int64(step.free), Logs: 40, MiddleLog: "h.000002"}
-		c.db(step.node).Report.Disks = []findings.Disk{disk}
-		v := verdict.Judge(c.Facts)
-		isWarned := v.Level == verdict.Warning && slices.Contains(v.Warnings, disk.Judge(c.db(step.node).Name).String())
-		if isWarned != (step.free <= 20) || (v.Gist() != last) != step.isNews || !v.SurvivesLoss {
-			t.Errorf("%+v: the gist %+v follows %+v, with the warnings %q", step, v.Gist(), last, v.Warnings)
+// TestLastRoomIsNoOutage: all agents count their disks as full, so the floating IP stays on db2.
+func TestLastRoomIsNoOutage(t *testing.T) {
+	for _, test := range []struct {
+		name         string
+		holder, peer int64
+		canCommit    bool
+	}{
+		{"97%", 15 << 20, 15 << 20, true},
+		{"no block left", 0, 15 << 20, false},
+		{"a peer holds the writes up", 15 << 20, 4096, false},
+		{"read-only file system", 400 << 20, 400 << 20, false},
+	} {
+		c := healthy()
+		for i, free := range []int64{test.peer, test.holder, test.peer} {
+			c.Nodes[i].Fitness = fitness.Value{Level: fitness.Unfit, Cause: fitness.DiskFull}
+			c.Nodes[i].Report.Disks = []findings.Disk{{Directory: "/d", Size: 500 << 20, Free: free}}
 		}
-		last = v.Gist()
+		if v := verdict.Judge(c.Facts); v.CanCommit != test.canCommit || v.SurvivesLoss {
+			t.Errorf("%s: %s", test.name, v.Summary)
+		}
 	}
 }

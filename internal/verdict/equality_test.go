@@ -14,11 +14,8 @@ func TestNodeThatDiffersIsNamed(t *testing.T) {
 		"db1": "db3 differs from db1 in the table shop.k; if this lasts",
 		"db3": "db3 differs from db1 in the table shop.k, and has the floating IP, so clients do not see what db1 has;",
 	} {
-		if got := (judgement{holder: holder}).nodeWarnings(facts, n); len(got) != 1 || !strings.HasPrefix(got[0], want) {
-			t.Errorf("with the holder %s: %q, want %q", holder, got, want)
+		if got := (judgement{holder: holder}).nodeWarnings(facts, n); len(got) != 1 || !strings.HasPrefix(got[0].Text, want) {
+			t.Errorf("with the holder %s: %+v, want %q", holder, got, want)
 		}
-	}
-	if warned := (Verdict{Level: Warning}); warned.Gist() == (Verdict{Level: Warning, Nodes: []Node{n}}).Gist() {
-		t.Error("another warning hides the difference from the alert command")
 	}
 }

@@ -28,6 +28,8 @@ type Facts struct {
 	IsFencingEnabled bool
 	IsUnmanaged      bool   // the servers, or the floating IP for writing
 	Disabled         string // one of these resources, if an administrator has stopped it
+	Change           Change
+	BackupNode       string // that has the lock of holdfast-backup in the CIB
 
 	Nodes          []NodeFacts
 	FloatingIPs    []AddressFacts
@@ -42,6 +44,7 @@ type NodeFacts struct {
 	Role                  Role
 	IsOnline              bool
 	HasServer, IsPromoted bool
+	IsWorkedOn            bool // it is in standby or maintenance, or a running action changes it
 	Fitness               fitness.Value
 	Reason                string           // for the fitness
 	Failure               string           // the last one of its server, in parentheses after a blank; or ""
@@ -111,6 +114,8 @@ type Report struct {
 	IsTakeoverSilent bool
 	CertificateEnd   time.Time
 	Disks            []findings.Disk
+	FullDirectories  []string // of those that the cluster software needs
+	Restore          Restore
 }
 
 // Server is the state of a running server.

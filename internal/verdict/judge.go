@@ -42,7 +42,7 @@ func Judge(f Facts) Verdict {
 	obstacle, risk := j.whyNoCommit(), j.whyNoSurvival()
 	v := Verdict{
 		Time: f.Now, CanCommit: obstacle == "", SurvivesLoss: obstacle == "" && risk == "", HasQuorum: f.IsQuorate,
-		Nodes: []Node{}, FloatingIPs: []FloatingIP{},
+		Warnings: []string{}, Nodes: []Node{}, FloatingIPs: []FloatingIP{},
 	}
 	for _, a := range f.FloatingIPs {
 		v.FloatingIPs = append(v.FloatingIPs, j.judgeAddress(a))
@@ -50,12 +50,18 @@ func Judge(f Facts) Verdict {
 	for _, n := range f.Nodes {
 		v.Nodes = append(v.Nodes, j.judgeNode(n, v.FloatingIPs))
 	}
-	v.Waits, v.Warnings = j.waits(v), j.warnings(v)
+	v.Waits, v.Problems = j.waits(v), j.warnings(v)
+	var backups []string
 	if f.Backup != nil {
-		problems := f.Backup.Findings(f.Now)
-		v.BackupProblems, v.Warnings = len(problems), append(v.Warnings, problems...)
+		backups = f.Backup.Findings(f.Now)
 	} else if f.ExpectsBackups {
-		v.BackupProblems, v.Warnings = 1, append(v.Warnings, NoBackups)
+		backups = []string{NoBackups}
+	}
+	for _, text := range backups {
+		v.BackupProblems, v.Problems = len(backups), append(v.Problems, j.clusterWarning(text, v.Problems))
+	}
+	for _, p := range v.Problems {
+		v.Warnings = append(v.Warnings, p.Text)
 	}
 	serving := fmt.Sprintf("Clients can commit at %s on %s", j.writer.entrance(), j.holder)
 	switch {
@@ -65,12 +71,12 @@ func Judge(f Facts) Verdict {
 		v.Level, v.Summary = Critical, "Clients cannot commit: "+withoutLossOfData(obstacle)+"."
 	case !v.SurvivesLoss:
 		v.Level, v.Summary = Warning, serving+", but the cluster may not survive the loss of another node: "+risk+"."
+	case len(v.Warnings) > 0:
+		v.Level, v.Summary = Warning, serving+", and the cluster would survive the loss of any node, but "+listSubjects(subjects(v.Problems), 1)+"."
 	default:
 		v.Level, v.Summary = OK, serving+", and the cluster would survive the loss of any node."
-		if len(v.Warnings) > 0 {
-			v.Level = Warning
-		}
 	}
+	j.addProblems(&v, risk)
 	return v
 }
 
@@ -106,6 +112,9 @@ func (j judgement) whyNoCommit() string {
 		return "no node has the floating IP" + w.Failure
 	}
 	holder := j.node(j.holder)
+	if j.commitsOnLastRoom(holder) {
+		holder.Fitness = fitness.Value{}
+	}
 	// Pacemaker has no state of a holder that it has lost, so only Galera's view and the connection show whether it serves.
 	switch problem := j.whyNoService(holder); {
 	case !holder.IsOnline && holder.Report == nil && j.members == nil:

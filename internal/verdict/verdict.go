@@ -47,6 +47,7 @@ type Verdict struct {
 	BackupProblems int          `json:"backup_problems"`
 	Nodes          []Node       `json:"nodes"`
 	FloatingIPs    []FloatingIP `json:"floating_ips"`
+	Problems       []Problem    `json:"-"` // for the alerts
 }
 
 // Wait is something that the cluster waits for. The remedy never gives up data.

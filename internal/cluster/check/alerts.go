@@ -10,6 +10,6 @@ func (c *checker) checkAlertCommand() {
 	case !file.Exists || !file.Mode.IsRegular() || file.Mode&0o100 == 0:
 		c.wrongf("ALERT_COMMAND=%s is no executable file, so this node sends no alert; correct the setting, or run chmod u+x for the file", command)
 	default:
-		c.okf("this node runs %s when its verdict changes", command)
+		c.okf("this node can send the alerts of the cluster with %s", command)
 	}
 }

@@ -97,10 +97,11 @@ func (c *checker) checkTransferAccount() {
 
 // KeysQuery returns each InnoDB table, and then each table with a primary key and "PRI". InnoDB also uses a unique key
 // without NULL as one, and COLUMN_KEY says so. A join of these views would take minutes with many tables.
+// The views compare names without regard to case, although Users and users are two tables.
 const KeysQuery = `SET SESSION lock_wait_timeout=5;
 SELECT CONCAT(TABLE_SCHEMA, '.', TABLE_NAME), ENGINE FROM information_schema.TABLES WHERE ` + state.IsUserTable + ` AND ENGINE = 'InnoDB' AND TABLE_TYPE <> 'SEQUENCE';
-SELECT DISTINCT CONCAT(TABLE_SCHEMA, '.', TABLE_NAME), 'PRI' FROM information_schema.COLUMNS
-WHERE ` + state.IsUserDatabase + ` AND COLUMN_KEY = 'PRI'`
+SELECT CONCAT(TABLE_SCHEMA, '.', TABLE_NAME), 'PRI' FROM information_schema.COLUMNS
+WHERE ` + state.IsUserDatabase + ` AND COLUMN_KEY = 'PRI' GROUP BY BINARY TABLE_SCHEMA, BINARY TABLE_NAME`
 
 func (c *checker) checkKeys() {
 	if !c.hasServer() {
@@ -111,14 +112,15 @@ func (c *checker) checkKeys() {
 		c.unknownf("the server did not list its tables: %v", err)
 		return
 	}
-	lacksKey := map[string]bool{}
+	lacksKey := map[string]int{} // names with a dot can coincide
 	for _, row := range rows {
 		if row[len(row)-1] == "PRI" {
-			delete(lacksKey, row[0])
+			lacksKey[row[0]]--
 		} else {
-			lacksKey[row[0]] = true
+			lacksKey[row[0]]++
 		}
 	}
+	maps.DeleteFunc(lacksKey, func(_ string, count int) bool { return count <= 0 })
 	if len(lacksKey) > 0 {
 		c.wrongf("there is no primary key in %s, so a large UPDATE or DELETE stops the writes of all nodes; make columns of the table its key with ALTER TABLE ... ADD PRIMARY KEY, or see \"Adding a primary key\" in handbook.md", some(slices.Sorted(maps.Keys(lacksKey)), 5))
 	}

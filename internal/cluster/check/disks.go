@@ -6,6 +6,7 @@ import (
 
 	"holdfast/internal/cluster/state"
 	"holdfast/internal/findings"
+	"holdfast/internal/verdict"
 )
 
 // checkDisks judges all nodes that report, because their disks fill up together.
@@ -15,6 +16,9 @@ func (c *checker) checkDisks() {
 		c.unknownf("not checked, because holdfast-cluster.service has not measured the disks of %s; run: systemctl restart holdfast-cluster", c.o.Node)
 	}
 	for _, node := range slices.Sorted(maps.Keys(reports)) {
+		if full := reports[node].FullDirectories; len(full) > 0 {
+			c.wrongf("%s", verdict.FullDirectories(node, full))
+		}
 		for _, disk := range reports[node].Disks {
 			if f := disk.Judge(node); f.Grade != findings.OK {
 				c.wrongf("%s", f)

@@ -36,8 +36,8 @@ func (r Reading) Status() Status {
 	s := Status{Nodes: []Node{}}
 	if !r.IsPacemakerSilent {
 		r.addFacts(&f)
-		if s.Change = r.change(); s.Change != nil && s.Change.IsStuck {
-			f.Problems = append(f.Problems, "holdfast-cluster "+s.Change.Action+" needs an operator")
+		if s.Change = r.change(); s.Change != nil {
+			f.Change = verdict.Change{Action: s.Change.Action, Node: s.Change.Turn, IsRunning: !s.Change.IsStuck}
 		}
 	}
 	if b := f.Backup; b != nil {
@@ -56,6 +56,7 @@ func (r Reading) addFacts(f *verdict.Facts) {
 	names := slices.Sorted(slices.Values(c.NodeNames()))
 	f.HasDC, f.IsQuorate, f.IsFencingEnabled, f.Problems = c.HasDC, c.Quorate, c.IsFencingEnabled(), slices.Clone(r.Problems)
 	f.IsUnmanaged, f.Backup = c.IsUnmanaged(writer) || c.IsUnmanaged(state.Galera), state.NewestBackup(r.Reports, names)
+	f.BackupNode = pacemaker.BackupLock.Holder(c.State)
 	for _, id := range []string{writer, state.Galera, c.Resource(state.Galera).Parent} {
 		if id != "" && strings.EqualFold(c.SettingsOf(id)["target-role"], "Stopped") {
 			f.Disabled = id
@@ -131,6 +132,7 @@ func (r Reading) node(name, writer string) verdict.NodeFacts {
 		Exhausted: slices.DeleteFunc([]string{state.Galera, writer}, func(id string) bool { return !c.IsExhausted(id, name) }),
 	}
 	n.Fitness, n.Reason = c.Fitness(name)
+	n.IsWorkedOn = r.isWorkedOn(name)
 	n.Difference = equality.ParseRecord(c.Attribute(name, nodestate.Differs))
 	n.Outvoted = equality.ReadNotice(c.Attribute(name, nodestate.Outvoted), r.Now, equality.NoticeTime)
 	report, hasReported := r.Reports[name]
@@ -140,11 +142,23 @@ func (r Reading) node(name, writer string) verdict.NodeFacts {
 	n.Report = &verdict.Report{
 		ServerError: report.ServerError, IsServerSilent: report.IsServerSilent, Addresses: report.Addresses,
 		IsTakeoverSilent: report.IsTakeoverSilent, CertificateEnd: report.CertificateEnd, Disks: report.Disks,
+		FullDirectories: report.FullDirectories, Restore: report.Restore,
 	}
 	if s := report.Server; s != nil {
 		n.Report.Server = &verdict.Server{State: s.State, IsPrimary: s.IsPrimary, IsReady: s.IsReady, IsReadOnly: s.IsReadOnly, Seqno: s.Seqno, Queue: s.Queue, Members: s.Members}
 	}
 	return n
+}
+
+// isWorkedOn reports whether an operator has caused the absence of a node. An action such as "add db4" runs on another node.
+func (r Reading) isWorkedOn(name string) bool {
+	if change := r.change(); change != nil && !change.IsStuck {
+		if change.Turn == name || slices.Contains(strings.Fields(change.Action), name) {
+			return true
+		}
+	}
+	n, pulse := r.Cluster.Node(name), r.Reports[name].Equality
+	return n.Standby || n.Maintenance || pulse != nil && pulse.IsAltering
 }
 
 func (r Reading) role(name string) verdict.Role {

@@ -121,6 +121,37 @@ func failcount(m *machine, count string) {
 	m.More = `<node_history><node name="db3"><resource_history id="galera" migration-threshold="3" fail-count="` + count + `"/></node></node_history>`
 }
 
+func disable(m *machine) {
+	clear(m.Greetings)
+	delete(m.Holders, "vip")
+	m.Replace(&m.CIB, `<nvpair name="promotable"`, statetest.Pairs("target-role=Stopped")+`<nvpair name="promotable"`)
+}
+
+// TestPlannedAbsence: the alerts wait longer for a node on which an operator works.
+func TestPlannedAbsence(t *testing.T) {
+	const planned, unplanned = 30 * time.Minute, 3 * time.Minute
+	for _, test := range []struct {
+		node, properties string
+		want             time.Duration
+	}{
+		{`online="false"`, "", unplanned},
+		{`online="false" standby="true"`, "", planned},
+		{`online="false"`, "holdfast-turn=db3,holdfast-change=upgrade", planned},
+		{`online="false"`, "holdfast-turn=db3,holdfast-change=upgrade,holdfast-stopped=yes", unplanned},
+		{`online="false"`, "holdfast-turn=db2,holdfast-change=upgrade", unplanned},
+		{`online="false"`, "holdfast-turn=db2,holdfast-change=replace db3", planned},
+	} {
+		m := statetest.Healthy(t)
+		lose(m, "db3", test.node)
+		if m.Peers["db2"].IsChanging = true; test.properties != "" {
+			m.SetProperties(strings.Split(test.properties, ",")...)
+		}
+		if p := status.Read(m.Observe()).Problems; len(p) < 2 || p[0].Patience != test.want || p[len(p)-1].Patience != test.want {
+			t.Errorf("%+v: %+v", test, p)
+		}
+	}
+}
+
 func TestFloatingIPsInJSON(t *testing.T) {
 	const begin = `[{"resource":"vip","address":"192.168.205.70",`
 	for want, change := range map[string]func(*machine){
@@ -255,11 +286,25 @@ func TestVerdict(t *testing.T) {
 			1, atRisk + "Pacemaker has not fenced db3 yet.", ""},
 		{"failcount", func(m *machine) { m.Nodes["db3"].Role = ""; failcount(m, "INFINITY") }, 1, safe, "Waiting for the failures of galera on db3 to expire; to try again at once, run: pcs resource cleanup. NODE"},
 		{"low failcount", func(m *machine) { failcount(m, "2") }, 0, safe, "^NODE"},
-		{"disabled", func(m *machine) {
-			clear(m.Greetings)
-			delete(m.Holders, "vip")
-			m.Replace(&m.CIB, `<nvpair name="promotable"`, statetest.Pairs("target-role=Stopped")+`<nvpair name="promotable"`)
-		}, 2, cannot + "no node has the floating IP.", "run: pcs resource enable galera-clone"},
+		{"disabled", disable, 2, cannot + "no node has the floating IP.", "run: pcs resource enable galera-clone"},
+		{"killed restore", func(m *machine) { disable(m); m.Peers["db3"].Restore = verdict.Restore{Kind: "cluster"} }, 2, cannot + "no node has the floating IP.",
+			"^Waiting for the restore on db3; on db3, run holdfast-backup restore cluster --yes to finish it, or holdfast-backup undo --yes for the old data. NODE"},
+		{"running restore", func(m *machine) {
+			disable(m)
+			m.Write(state.RestoreFile, `{"kind": "cluster", "step": "replacing"}`)
+			m.Locked = []string{state.BackupLockFile}
+		}, 2, cannot + "no node has the floating IP.", "^Waiting for the restore on db1; it still runs, and starts the servers by itself. NODE"},
+		{"the node of a restore is off", func(m *machine) { disable(m); m.SetProperties("holdfast-backup=db3"); delete(m.Peers, "db3") },
+			2, cannot + "no node has the floating IP.", "may have disabled; start db3, and run there: holdfast-backup status. NODE"},
+		{"killed restore of a node", func(m *machine) { withDB3InStandby("db1", "db2")(m); m.Peers["db3"].Restore.Kind = "node" },
+			1, atRisk + "Galera has only 2 vote(s).", "^Waiting for the restore on db3; on db3, run holdfast-backup restore node --yes"},
+		{"restore killed before the stop", func(m *machine) { m.Write(state.RestoreFile, `{"kind": "cluster", "step": "prepared"}`) },
+			1, safe, "Warning: the restore on db1 was interrupted;"},
+		{"finished restore", func(m *machine) { m.Write(state.RestoreFile, `{"kind": "cluster", "step": "finished"}`) }, 0, safe, ""},
+		{"standby of a change", func(m *machine) { withDB3InStandby("db1", "db2")(m); turn(m) },
+			1, atRisk + "Galera has only 2 vote(s).", "^Waiting for the end of holdfast-cluster upgrade;"},
+		{"full /run", func(m *machine) { m.Write("/run", statetest.NoRoom) }, 1, safe, "Warning: there is no room in /run on db1"},
+		{"full /run of a peer", func(m *machine) { m.Peers["db3"].FullDirectories = []string{"/run", "/tmp"} }, 1, safe, "in /run and /tmp on db3"},
 		{"quotes in a reason", func(m *machine) {
 			m.Nodes["db3"].Role = ""
 			m.More = `<failures><failure op_key="galera_start_0" node="db3" exitreason="&amp;quot;a&amp;quot; isn&amp;apos;t"/></failures>`
@@ -317,6 +362,13 @@ func TestVerdict(t *testing.T) {
 			test.change(m)
 			s := status.Read(m.Observe())
 			first, later, _ := strings.Cut(printStatus(s), "\n")
+			if rest, found := strings.CutPrefix(first, strings.TrimSuffix(safe, ".")+", but "); found && test.exit == 1 {
+				if first = safe; !strings.Contains(later, rest[:min(15, len(rest)-1)]) {
+					t.Errorf("the summary ends with %q, which is no warning:\n%s", rest, later)
+				}
+			} else if first == safe && test.exit == 1 {
+				t.Error("the summary names no problem")
+			}
 			if s.Level.ExitStatus() != test.exit || first != test.summary || !strings.Contains("^"+strings.Join(strings.Fields(later), " "), test.later) {
 				t.Errorf("exit status %d:\n%s\n%s\nwant %d:\n%s\n%s", s.Level.ExitStatus(), first, later, test.exit, test.summary, test.later)
 			}

@@ -12,7 +12,6 @@ import (
 	"syscall"
 	"time"
 
-	"holdfast/internal/atomicfile"
 	"holdfast/internal/cluster/state"
 	"holdfast/internal/findings"
 	"holdfast/internal/mariadb/options"
@@ -53,7 +52,7 @@ func (w *watcher) watchDisks(ctx context.Context) error {
 			pause = serverWait
 		} else {
 			text, _ := json.Marshal(d.measure(w.Stat(backupSettings).Exists)) // it has only plain values
-			if err := atomicfile.ReplaceWithoutSync(state.DisksFile, text, 0o644); err != nil {
+			if err := replaceJSON(state.DisksFile, text); err != nil {
 				return err
 			}
 		}

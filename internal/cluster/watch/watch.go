@@ -18,7 +18,6 @@ import (
 	"strconv"
 	"time"
 
-	"holdfast/internal/atomicfile"
 	"holdfast/internal/cluster/alter"
 	"holdfast/internal/cluster/config"
 	"holdfast/internal/cluster/equal"
@@ -57,7 +56,7 @@ type watcher struct {
 func Run(ctx context.Context, m host.Machine, log io.Writer) {
 	w := &watcher{
 		Machine: m, log: log, echoed: time.Now(), pulses: peers.NewPulses(), pacemaker: newPacemakerSource(m),
-		alerter: newAlerter(m, filepath.Join(filepath.Dir(verdict.File), "alerted.json"), log),
+		alerter: newAlerter(m, log),
 	}
 	w.startEqual(ctx)
 	defer w.startAlter(ctx)()
@@ -100,6 +99,7 @@ func (w *watcher) observe(ctx context.Context) status.Published {
 	if own.Alter = w.alter.Pulse(); own.Equality != nil {
 		own.Equality.IsAltering = w.alter.IsAltering()
 	}
+	own.Alerts = w.alerter.pulse()
 	text, _ := json.Marshal(own) // it has only plain values
 	exchange, cancel := context.WithTimeout(ctx, pulseWait)
 	defer cancel()
@@ -142,13 +142,13 @@ func (w *watcher) observe(ctx context.Context) status.Published {
 	for i := range s.Nodes {
 		s.Nodes[i].Server = nil // a pulse has only some of its fields
 	}
+	w.alerter.offer(s, r.Reports, details.port)
 	return status.Published{Status: s, IsLate: isLate || r.IsPacemakerSilent}
 }
 
 func (w *watcher) publish(p status.Published) error {
-	w.alerter.offer(p.Status)
 	text, _ := json.Marshal(p) // it has only plain values
-	err := atomicfile.ReplaceWithoutSync(verdict.File, text, 0o644)
+	err := replaceJSON(verdict.File, text)
 	if p.Summary != w.summary {
 		w.summary = p.Summary
 		fmt.Fprintf(w.log, "%s: %s\n", p.Level, p.Summary)

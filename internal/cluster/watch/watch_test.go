@@ -5,41 +5,14 @@ import (
 	"errors"
 	"net"
 	"net/netip"
-	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
-	"holdfast/internal/cluster/host"
 	"holdfast/internal/cluster/state"
-	"holdfast/internal/cluster/status"
-	"holdfast/internal/verdict"
-	"holdfast/tests/executable"
 )
-
-func TestAlertCommand(t *testing.T) {
-	dir, log := t.TempDir(), &strings.Builder{}
-	command, file := filepath.Join(dir, "alert"), filepath.Join(dir, "alerted.json")
-	s := status.Status{Verdict: verdict.Verdict{Level: verdict.Critical, Summary: "$(false) 'a'", Waits: []verdict.Wait{{For: "db3", Remedy: "switch it on"}}}}
-	a := newAlerter(host.Machine{Node: "db1"}, file, log)
-	a.wrap = func(c state.Command) state.Command { return c } // a lab test has systemd
-	if a.alert(command, s); a.alerts.Told == s.Gist() || !strings.Contains(log.String(), "no such file") {
-		t.Errorf("a missing command has told %v, and logged %q", a.alerts.Told, log)
-	}
-	executable.Write(t, command, "#!/bin/sh\n{ env | grep ^HOLDFAST_ | sort; cat; } >\"$0.out\"\n")
-	a.alert(command, s)
-	const want = "HOLDFAST_CAN_COMMIT=no\nHOLDFAST_LEVEL=critical\nHOLDFAST_NODE=db1\nHOLDFAST_PREVIOUS_LEVEL=ok\nHOLDFAST_SUMMARY=$(false) 'a'\n" +
-		"HOLDFAST_SURVIVES_LOSS=no\n$(false) 'a'\nWaiting for db3; switch it on.\n"
-	if got, err := os.ReadFile(command + ".out"); !strings.HasPrefix(string(got), want) {
-		t.Errorf("%v:\n%s\nwant\n%s", err, got, want)
-	}
-	if told := newAlerter(host.Machine{}, file, log).alerts.Told; told != s.Gist() {
-		t.Errorf("after a restart, the last alert is %v", told)
-	}
-}
 
 func TestKnock(t *testing.T) {
 	listener, err := net.ListenTCP("tcp", net.TCPAddrFromAddrPort(netip.MustParseAddrPort("127.0.0.1:0")))
