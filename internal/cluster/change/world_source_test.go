@@ -101,6 +101,8 @@ func (*machine) TestLink(string) (link.Quality, int, error) { return link.Good, 
 
 func (*machine) IsCorosyncSilent() bool { return false }
 
+func (*machine) IsFull(string) bool { return false }
+
 func (*machine) Addresses() []netip.Addr { return nil }
 
 func (m *machine) Ask(question string) [][]byte {

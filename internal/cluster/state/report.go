@@ -63,6 +63,8 @@ type Report struct {
 	CertificateEnd   time.Time            `json:"certificate_end,omitzero"`
 	Backup           *backupstatus.Status `json:"backup,omitempty"`
 	Disks            []findings.Disk      `json:"disks,omitempty"`
+	FullDirectories  []string             `json:"full_directories,omitempty"`
+	Restore          verdict.Restore      `json:"restore,omitzero"`
 	IsHalfInstalled  bool                 `json:"half_installed,omitempty"`
 	Differences      []string             `json:"differences,omitempty"` // from its settings; only in the answer to another node
 
@@ -73,6 +75,7 @@ type Report struct {
 
 	Equality  *equality.Pulse     `json:"equality,omitempty"` // only in a pulse
 	Alter     *schemachange.Pulse `json:"alter,omitempty"`    // the same
+	Alerts    *verdict.AlertPulse `json:"alerts,omitempty"`   // the same
 	Replica   *Replica            `json:"replica,omitempty"`
 	Samples   *Samples            `json:"samples,omitempty"`
 	GTIDs     *GTIDs              `json:"gtids,omitempty"`
@@ -161,7 +164,7 @@ func (o *Observation) Pulse() Report {
 
 func (o *Observation) addQuickFacts(r *Report) {
 	r.Addresses, r.IsTakeoverSilent = o.Addresses(), verdict.IsTakeoverSilent(o.Stat(verdict.AliveFile).Modified, o.Now())
-	r.Disks = o.Disks()
+	r.Disks, r.FullDirectories, r.Restore = o.Disks(), o.FullDirectories(), o.restore()
 	_ = json.Unmarshal([]byte(o.Read(backupstatus.StatusFile)), &r.Backup) // there is none without holdfast-backup
 }
 

@@ -25,6 +25,8 @@ type Source interface {
 	Glob(pattern string) []string
 	HasProgram(name string) bool
 	IsLocked(path string) bool
+	// IsFull reports whether the file system of a directory has no room for small files.
+	IsFull(directory string) bool
 	// LogInAsOwner logs in with the driver of the agents, as the OS user that owns a socket, and returns its name. The error
 	// is [ErrOSUser] or a [QueryError].
 	LogInAsOwner(socket string, timeout time.Duration) (user string, err error)
