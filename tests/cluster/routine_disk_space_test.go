@@ -70,6 +70,7 @@ func testLogsFillTheDisk(t *testing.T, f *fixture) {
 	// The store has no backup, which would be a warning of its own.
 	f.run(t, node, "rm", "-f", backupSettings, backupstatus.StatusFile)
 	f.waitVerdicts(t, witness, verdict.OK, "would survive")
+	f.waitAlert(t, "to ok: Solved: ")
 	f.waitSeries(t, `absent(ALERTS{alertname=~"HoldfastDisk.*"})`)
 	checkMatches(t, f.runCheck(t.Context(), node), "ok +disk +the disk of "+logs)
 

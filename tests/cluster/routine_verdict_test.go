@@ -22,6 +22,8 @@ import (
 func verdictCases() []routineCase {
 	return []routineCase{
 		{name: "alerts", expected: "with Debian's Prometheus and with ALERT_COMMAND, an outage pages, and a standby does not", run: testAlerts},
+		{name: "quiet-alerts", expected: "planned work and a failover send no alert; a lasting problem sends one, and its end another", run: testQuietAlerts},
+		{name: "full-run", expected: "with a full /run, the verdict warns and stays current, and a move finds a successor", run: testFullRun},
 		{name: "logs-fill-disk", expected: "status, check, Prometheus and ALERT_COMMAND report binary logs that fill a disk, and the remedy loses none", run: testLogsFillTheDisk},
 		{name: "frozen-sources", expected: "status and the service notice a frozen takeover service, a frozen Corosync and a failed fencing", run: testFrozenSources},
 	}
@@ -33,7 +35,7 @@ const (
 )
 
 // enableAlerts is a shell script that sets the alert command as the guide for monitoring describes.
-const enableAlerts = `printf '#!/bin/sh\necho "$HOLDFAST_PREVIOUS_LEVEL to $HOLDFAST_LEVEL" >>` + alertLog + `; cat >` + alertLog + `.$HOLDFAST_LEVEL\n' >/usr/local/sbin/holdfast-alert
+const enableAlerts = `printf '#!/bin/sh\necho "$HOLDFAST_PREVIOUS_LEVEL to $HOLDFAST_LEVEL: $HOLDFAST_SUMMARY" >>` + alertLog + `; cat >` + alertLog + `.$HOLDFAST_LEVEL\n' >/usr/local/sbin/holdfast-alert
 chmod +x /usr/local/sbin/holdfast-alert; : >` + alertLog + `
 sed -i 's|^ALERT_COMMAND=|&/usr/local/sbin/holdfast-alert|' /etc/holdfast/cluster.conf
 sync`
@@ -54,7 +56,7 @@ func testAlerts(t *testing.T, f *fixture) {
 	f.putInStandby(t, holder)
 	f.waitSeries(t, `ha_cluster_node_role{role="standby"} offset 40s`) // longer than a page needs
 	pages, err := f.querySeries(t.Context(), `max_over_time(ALERTS{severity="critical",alertstate="firing"}[1h])`)
-	if told := f.run(t, node, "cat", alertLog); err != nil || len(pages) > 0 || strings.Contains(told, "critical") || !strings.Contains(told, "to warning") {
+	if told := f.readAlerts(t.Context()); err != nil || len(pages) > 0 || len(told) > 0 {
 		t.Errorf("after a standby, Prometheus has paged for %s (%v), and the command has told:\n%s", pages, err, told)
 	}
 	f.run(t, node, "pcs", "node", "unstandby", holder)
@@ -68,8 +70,7 @@ func testAlerts(t *testing.T, f *fixture) {
 	f.powerOn(t, holder, others[1])
 	f.waitHealthy(t, node)
 	f.waitSeries(t, `absent(ALERTS{severity="critical"}) and on () ha_cluster_can_commit == 1`)
-	f.waitFile(t, node, alertLog, "critical to ")
-	t.Logf("the command on %s has told:\n%s", node, f.run(t, node, "cat", alertLog))
+	t.Logf("the nodes have sent: %q", f.waitAlert(t, "to ok: Solved: "))
 	f.checkLastIncident(t, node)
 	f.undoAllChanges(t)
 	f.purgeCrmbridge(t)
