@@ -36,7 +36,7 @@ func TestAlertRules(t *testing.T) {
 	t.Parallel()
 	type object = map[string]any
 	const commit, survive, always, never, off = "ha_cluster_can_commit", "ha_cluster_survives_loss", "1x300", "0x300", "1x3 stale"
-	const later = "1x3 0x300"
+	const later, outages = "1x3 0x300", `123 ha_cluster_outages_total ,planned="false"`
 	const reaches, files, once = "p holdfast_proxy_cluster_up", "p holdfast_proxy_files_ok", "0x3 1x300"
 	const pinned = `p holdfast_proxy_pinned_sessions ,reason="named_lock"`
 	const ended = `p holdfast_proxy_sessions_ended_total ,reason="named_lock"`
@@ -74,6 +74,10 @@ func TestAlertRules(t *testing.T) {
 		{"one node has no quorum", "10m", map[string]string{"3 " + commit: never, `3 ha_cluster_verdict ,level="critical"`: always}, ""},
 		{"only the holder reaches the floating IP", "1m", map[string]string{"23 " + commit: never, `23 ha_cluster_verdict ,level="critical"`: always}, "Outage:critical"},
 		{"flapping", "5m", map[string]string{"123 " + commit: strings.Repeat("1 0 0 ", 10)}, "Flapping:critical"},
+		{"four failovers between the scrapes", "4m", map[string]string{outages: "0x2 1x2 2x2 3x2 4x20"}, "Flapping:critical"},
+		{"three failovers", "4m", map[string]string{outages: "0x2 1x2 2x2 3x20"}, ""},
+		{"crmbridge restarts", "4m", map[string]string{outages: "9x5 0x2 1x20"}, ""},
+		{"planned moves", "4m", map[string]string{`123 ha_cluster_outages_total ,planned="true"`: "0+1x20"}, ""},
 		{"failed fencing", "2m", map[string]string{`12 ha_cluster_node_fencing ,node="db3",fencing="failed"`: always}, "FencingFailed:critical"},
 		{"fencing takes long", "2m", map[string]string{`12 ha_cluster_node_fencing ,node="db3",fencing="pending"`: always}, ""},
 		{"unfit", "20m", map[string]string{`1 ha_cluster_node_fitness ,node="db3",fitness="unfit"`: always}, "NodeUnfit:warning"},
@@ -146,6 +150,35 @@ func TestDashboardHasValidQueries(t *testing.T) {
 		rules = append(rules, map[string]string{"record": fmt.Sprint("panel", i), "expr": panel.Targets[0].Expr})
 	}
 	runPromtool(t, "check", map[string]any{"groups": []any{map[string]any{"name": "dashboard", "rules": rules}}})
+}
+
+// TestDashboardShowsTheWorstCluster: in the cluster a, one node is cut off; b has an outage; no node of c answers.
+func TestDashboardShowsTheWorstCluster(t *testing.T) {
+	t.Parallel()
+	type object = map[string]any
+	var dashboard struct {
+		Panels []struct{ Targets []struct{ Expr string } }
+	}
+	if err := json.Unmarshal([]byte(readFile(t, dashboardFile)), &dashboard); err != nil {
+		t.Fatal(err)
+	}
+	var input, queries []object
+	add := func(metric, node, value string) {
+		input = append(input, object{"series": fmt.Sprintf(`%s{job="holdfast",cluster=%q,instance=%q}`, metric, node[:1], node), "values": value})
+	}
+	for node, value := range map[string]string{"a1": "1", "a2": "1", "b1": "1", "c1": "0"} {
+		add("up", node, value)
+	}
+	for i, metric := range []string{"can_commit", "survives_loss", "quorate"} {
+		for node, value := range map[string]string{"a1": "1", "a2": "0", "b1": "0"} {
+			add("ha_cluster_"+metric, node, value)
+		}
+		for clusters, want := range map[string]int{"a": 1, "a|b": 0, "a|c": 0} {
+			query := strings.NewReplacer("$job", "holdfast", "$cluster", clusters).Replace(dashboard.Panels[i].Targets[0].Expr)
+			queries = append(queries, object{"expr": query, "eval_time": "0s", "exp_samples": []object{{"labels": "{}", "value": want}}})
+		}
+	}
+	runPromtool(t, "test", object{"tests": []object{{"interval": "15s", "input_series": input, "promql_expr_test": queries}}})
 }
 
 // TestMonitoringUsesTheExportedMetrics: a query for a wrong name is no error for Prometheus; its alert just never fires.

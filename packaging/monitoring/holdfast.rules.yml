@@ -17,8 +17,12 @@ groups:
         annotations:
           summary: Clients cannot commit, or no node answers.
           description: Run holdfast-cluster status on a node. It shows what the cluster waits for, and the remedy.
+      # A failover is usually over between two scrapes, so only the counter has it. increase() would extrapolate.
+      # The gauge adds long stalls.
       - alert: HoldfastFlapping
-        expr: changes((max by (job, cluster) (ha_cluster_can_commit))[5m:10s]) >= 8
+        expr: >-
+          max by (job, cluster) (ha_cluster_outages_total{planned="false"} - min_over_time(ha_cluster_outages_total{planned="false"}[5m])) >= 4
+          or changes((max by (job, cluster) (ha_cluster_can_commit))[5m:10s]) >= 8
         labels: {severity: critical}
         annotations:
           summary: The service is interrupted again and again.
