@@ -1,8 +1,10 @@
 package main
 
 import (
+	"bytes"
 	"context"
 	"errors"
+	"io"
 	"io/fs"
 	"log/slog"
 	"net"
@@ -10,6 +12,7 @@ import (
 	"net/netip"
 	"os"
 	"path/filepath"
+	"sync"
 	"time"
 
 	"holdfast/crmbridge/check"
@@ -82,17 +85,43 @@ func publishAddress(a net.Addr) error {
 	return atomicfile.ReplaceWithoutSync(filepath.Join(directory, metricsAddressFile), []byte(address+"\n"), 0o644)
 }
 
-// maxScrapers is the number of simultaneous connections for metrics.
-const maxScrapers = 32
+// maxScrapers is the number of simultaneous connections for metrics. Further ones wait, and replace the oldest ones.
+const maxScrapers = 512
+
+// sharedPage lets simultaneous requests share one page, so that their number does not delay the answers or the recording.
+type sharedPage struct {
+	write func(io.Writer)
+
+	mu    sync.Mutex
+	begun time.Time
+	text  []byte
+}
+
+// get returns a page that is not older than the call.
+func (p *sharedPage) get() []byte {
+	called := time.Now()
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if !p.begun.After(called) {
+		var text bytes.Buffer
+		p.begun = time.Now()
+		p.write(&text)
+		p.text = text.Bytes()
+	}
+	return p.text
+}
 
 // serveMetrics starts an HTTP server for the metrics in set, and returns. The server stops when ctx ends. For each
-// request it first updates the metrics that come from files.
+// page it first updates the metrics that come from files.
 func serveMetrics(ctx context.Context, listener net.Listener, files metricFiles, set *metrics.Set, log *slog.Logger) {
+	page := sharedPage{write: func(w io.Writer) {
+		files.updateMetrics(set)
+		_, _ = set.WriteTo(w) // it is a buffer
+	}}
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /metrics", func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", "text/plain; version=0.0.4; charset=utf-8")
-		files.updateMetrics(set)
-		_, _ = set.WriteTo(w) // the client disconnected
+		_, _ = w.Write(page.get()) // the client disconnected
 	})
 	serveHTTP(ctx, &fairListener{Listener: listener, limit: maxScrapers}, mux, log)
 }

@@ -32,6 +32,8 @@ type Set struct {
 	version       string
 	incidents     map[labels]float64    // number of finished incidents by cause, planned, outcome
 	interruptions map[labels]float64    // seconds by cause, planned
+	outages       map[labels]float64    // by planned
+	openOutages   map[string]int        // those of each open incident that are counted, by its ID
 	down          labels                // of the interruption that no record has ended yet
 	downSince     time.Time             // zero if there is none
 	phases        map[labels]*histogram // by phase, cause, basis
@@ -58,10 +60,21 @@ type histogram struct {
 // New returns a Set in which no event or incident is counted. version is the version of crmbridge,
 // which is exported as a metric.
 func New(version string) *Set {
-	return &Set{
+	s := &Set{
 		version: version, incidents: map[labels]float64{}, interruptions: map[labels]float64{}, phases: map[labels]*histogram{},
 		open: map[string]bool{}, disconnected: map[incident.Source]bool{},
+		outages: map[labels]float64{{"false"}: 0, {"true"}: 0}, openOutages: map[string]int{},
 	}
+	// Prometheus finds no increase in the first sample of a series, so each series must exist before its first incident.
+	for _, cause := range incident.CauseKinds() {
+		for _, isPlanned := range []bool{false, !cause.Failure()} {
+			s.interruptions[labels{string(cause), strconv.FormatBool(isPlanned)}] = 0
+			for _, outcome := range incident.Outcomes() {
+				s.incidents[labels{string(cause), strconv.FormatBool(isPlanned), string(outcome)}] = 0
+			}
+		}
+	}
+	return s
 }
 
 // SetCertificateExpiry sets when the certificate of the node's database server expires; zero if it
@@ -93,12 +106,17 @@ func (s *Set) CountRecord(r incident.Record) {
 		s.interruptions[s.down] += up.Sub(s.downSince).Seconds()
 		s.downSince = time.Time{}
 	}
+	isCounted := slices.ContainsFunc(s.counted, r.IsSameIncident)
+	if !isCounted {
+		s.countOutages(r)
+	}
 	if r.Open {
 		s.open[r.ID] = true
 		return
 	}
 	delete(s.open, r.ID)
-	if slices.ContainsFunc(s.counted, r.IsSameIncident) {
+	delete(s.openOutages, r.ID)
+	if isCounted {
 		return
 	}
 	if s.counted = append(s.counted, incident.Record{ID: r.ID, Begin: r.Begin}); len(s.counted) > maxCounted {
@@ -115,6 +133,21 @@ func (s *Set) CountRecord(r incident.Record) {
 		if p.Name != incident.PhaseUnfinished {
 			s.addPhase(labels{string(p.Name), cause, string(p.Basis)}, p.Duration)
 		}
+	}
+}
+
+// countOutages counts the new interruptions of a record in which the service was down. It does not wait for the end of the
+// incident, because a service that fails again and again keeps one incident open.
+func (s *Set) countOutages(r incident.Record) {
+	count := 0
+	for _, i := range r.Interruptions {
+		if i.Address.Known() {
+			count++
+		}
+	}
+	if more := count - s.openOutages[r.ID]; more > 0 {
+		s.outages[labels{strconv.FormatBool(r.Planned)}] += float64(more)
+		s.openOutages[r.ID] = count
 	}
 }
 
@@ -153,6 +186,8 @@ func (s *Set) WriteTo(w io.Writer) (int64, error) {
 	p.writeSamples("ha_cluster_incidents_total", []string{"cause", "planned", "outcome"}, s.incidents)
 	p.writeHeader("ha_cluster_interruption_seconds_total", "counter", "Total length in seconds of the interruptions that have ended. Labels: cause, planned (true or false).")
 	p.writeSamples("ha_cluster_interruption_seconds_total", []string{"cause", "planned"}, s.interruptions)
+	p.writeHeader("ha_cluster_outages_total", "counter", "Number of times that the floating IP or its server was down, however briefly. Label: planned.")
+	p.writeSamples("ha_cluster_outages_total", []string{"planned"}, s.outages)
 	p.writeHeader("ha_cluster_incident_last_end", "gauge", "Unix time at which an incident last ended; 0 if no incident has ended.")
 	p.writeSample("ha_cluster_incident_last_end", nil, labels{}, s.last)
 	p.writeHeader("ha_cluster_incident_phase_seconds", "histogram", "Duration of each phase of an incident in seconds. Labels: phase, cause, basis (measured, log or estimated).")

@@ -3,7 +3,10 @@ package metrics
 import (
 	"bytes"
 	"maps"
+	"os"
+	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -58,6 +61,38 @@ func TestPage(t *testing.T) {
 	golden.Compare(t, "testdata/page.txt", out.String())
 }
 
+// TestCountersBeginAtZero reads the causes and outcomes from their declarations, so that a new one cannot be missed.
+func TestCountersBeginAtZero(t *testing.T) {
+	source, err := os.ReadFile("../incident/record.go")
+	declared := regexp.MustCompile(`(CauseKind|Outcome) = "(.*?)"`).FindAllStringSubmatch(string(source), -1)
+	if err != nil || len(declared) < 30 {
+		t.Fatalf("%d declarations: %v", len(declared), err)
+	}
+	s := New("1")
+	for _, match := range declared {
+		l := labels{match[2], strconv.FormatBool(incident.CauseKind(match[2]).Planned()), string(incident.Restored)}
+		if match[1] == "Outcome" {
+			l = labels{string(incident.NodeLost), "false", match[2]}
+		}
+		if _, exists := s.incidents[l]; !exists {
+			t.Errorf("the series %q begins with its first incident", l)
+		}
+	}
+}
+
+func TestOutagesOfAnOpenIncidentCountOnce(t *testing.T) {
+	at := incident.Point{At: time.Date(2026, 11, 23, 12, 0, 0, 0, time.UTC)}
+	s, r := New("1"), incident.Record{ID: "a", Begin: at, Open: true}
+	for want := 1.0; want <= 4; want++ {
+		r.Interruptions = append(r.Interruptions, incident.Interruption{From: at, Address: at, To: at}, incident.Interruption{From: at, To: at})
+		r.Open = want < 4
+		s.CountRecord(r)
+		if s.CountRecord(r); s.outages[labels{"false"}] != want {
+			t.Errorf("got %v, want %v", s.outages, want)
+		}
+	}
+}
+
 // TestSameIDAfterNewSetup: after a new setup of the cluster, an incident can have the ID of an old
 // one. Both are counted.
 func TestSameIDAfterNewSetup(t *testing.T) {
@@ -68,7 +103,7 @@ func TestSameIDAfterNewSetup(t *testing.T) {
 			s.CountRecord(incident.Record{ID: "a", Begin: begin, End: begin, Cause: incident.Cause{Kind: incident.NodeLost}})
 		}
 	}
-	if counts := slices.Collect(maps.Values(s.incidents)); len(counts) != 1 || counts[0] != 2 {
+	if slices.Max(slices.Collect(maps.Values(s.incidents))) != 2 {
 		t.Errorf("got %v incidents by label, want 2", s.incidents)
 	}
 }

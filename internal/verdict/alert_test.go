@@ -200,7 +200,7 @@ func problemScenarios() []alertScenario {
 			if a.second < 600 && a.second%20 < 5 {
 				a.addressOn()
 			}
-		}, []string{"109 db1 ok>critical", "621 db1 critical>ok"}},
+		}, []string{"68 db1 ok>critical", "621 db1 critical>ok"}},
 		{"a problem comes and goes", 2400, func(a *alerting) {
 			if a.second < 2000 && a.second%100 < 50 {
 				a.fillDisk(3, 80)
