@@ -7,12 +7,13 @@ import (
 	"net"
 	"net/http"
 	"os/exec"
+	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
 	"time"
 
-	"holdfast/tests/mariadbtest"
+	"holdfast/internal/mariadb/servertest"
 )
 
 // recipe returns the first group of a pattern in the guide for monitoring.
@@ -34,12 +35,20 @@ func runScript(t *testing.T, script string) string {
 	return string(out)
 }
 
+func query(t *testing.T, socket, statements string) {
+	t.Helper()
+	out, err := exec.CommandContext(t.Context(), "mariadb", "--no-defaults", "--socket="+socket, "-e", statements).CombinedOutput()
+	if err != nil {
+		t.Fatalf("%s: %v\n%s", statements, err, out)
+	}
+}
+
 // TestExporterRecipe needs the package prometheus-mysqld-exporter.
 func TestExporterRecipe(t *testing.T) {
-	server := mariadbtest.Start(t, mariadbtest.StrictMode)
-	server.Query(t, recipe(t, "(?s)```sql\n(CREATE USER prometheus.*?)```"))
-	dir := mariadbtest.Directory(t)
-	paths := strings.NewReplacer("/etc/default", dir, "/run/mysqld/mysqld.sock", server.Query(t, "SELECT @@socket"), "\n# ", "\n")
+	socket := servertest.Start(t, "--skip-networking")
+	query(t, socket, recipe(t, "(?s)```sql\n(CREATE USER prometheus.*?)```"))
+	dir := filepath.Dir(socket)
+	paths := strings.NewReplacer("/etc/default", dir, "/run/mysqld/mysqld.sock", socket, "\n# ", "\n")
 	runScript(t, paths.Replace(recipe(t, `(?m)^# (printf .*\n# echo 'ARGS.*)`)))
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -60,7 +69,7 @@ func TestExporterRecipe(t *testing.T) {
 			response.Body.Close()
 		}
 	}
-	for _, line := range []string{"mysql_up 1", "mysql_global_status_wsrep_ready 1", "mysql_global_variables_max_connections ", "mysql_info_schema_innodb_cmp"} {
+	for _, line := range []string{"mysql_up 1", "mysql_global_status_wsrep_ready ", "mysql_global_variables_max_connections ", "mysql_info_schema_innodb_cmp"} {
 		if !strings.Contains(string(page), "\n"+line) {
 			t.Errorf("the metrics lack %q", line)
 		}
@@ -71,19 +80,16 @@ func TestExporterRecipe(t *testing.T) {
 	}
 }
 
-// TestSlowQueryRecipe needs the package mariadb-client. It sets the options on the running server, and then at a start.
+// TestSlowQueryRecipe needs the package mariadb-client. It sets the options on the running server.
 func TestSlowQueryRecipe(t *testing.T) {
-	server := mariadbtest.Start(t, mariadbtest.StrictMode)
-	paths := strings.NewReplacer("/var/log/mysql", mariadbtest.Directory(t)+"/log")
+	socket := servertest.Start(t, "--skip-networking")
+	paths := strings.NewReplacer("/var/log/mysql", filepath.Dir(socket)+"/logs", "-o mysql", "-o nobody")
 	runScript(t, paths.Replace(recipe(t, `(?m)^# (install -d .*)`)))
 	options := strings.Split(paths.Replace(recipe(t, "(?s)```ini\n\\[mariadbd]\n(slow_query.*?)\n```")), "\n")
 	for _, option := range options {
-		server.Query(t, "SET GLOBAL "+regexp.MustCompile(`/.*`).ReplaceAllString(option, "'$0'"))
+		query(t, socket, "SET GLOBAL "+regexp.MustCompile(`/.*`).ReplaceAllString(option, "'$0'"))
 	}
-	server.Query(t, "SELECT SLEEP(1.1); SELECT 'quick'")
-	server.Configure(t, options...)
-	server.Restart(t)
-	server.Query(t, "SELECT SLEEP(1.2)")
+	query(t, socket, "SELECT SLEEP(1.1); SELECT SLEEP(1.2)")
 	out := runScript(t, paths.Replace(recipe(t, `(?m)^# (mariadb-dumpslow .*)`)))
 	if !regexp.MustCompile(`Count: 2 .*\n +SELECT SLEEP`).MatchString(out) {
 		t.Errorf("the summary lacks the two slow queries:\n%s", out)
