@@ -186,7 +186,8 @@ func (s *Set) WriteTo(w io.Writer) (int64, error) {
 	p.writeSamples("ha_cluster_incidents_total", []string{"cause", "planned", "outcome"}, s.incidents)
 	p.writeHeader("ha_cluster_interruption_seconds_total", "counter", "Total length in seconds of the interruptions that have ended. Labels: cause, planned (true or false).")
 	p.writeSamples("ha_cluster_interruption_seconds_total", []string{"cause", "planned"}, s.interruptions)
-	p.writeHeader("ha_cluster_outages_total", "counter", "Number of times that the floating IP or its server was down, however briefly. Label: planned.")
+	p.writeHeader("ha_cluster_outages_total", "counter",
+		"Number of times that the floating IP or its server was down, however briefly. Label: planned.")
 	p.writeSamples("ha_cluster_outages_total", []string{"planned"}, s.outages)
 	p.writeHeader("ha_cluster_incident_last_end", "gauge", "Unix time at which an incident last ended; 0 if no incident has ended.")
 	p.writeSample("ha_cluster_incident_last_end", nil, labels{}, s.last)

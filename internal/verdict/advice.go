@@ -140,7 +140,8 @@ func (j judgement) nodeWarnings(facts NodeFacts, n Node) []Problem {
 		warnings = append(warnings, p)
 	}
 	addAs := func(kind string, patience time.Duration, text string) {
-		warnings = append(warnings, Problem{Key: kind + " " + n.Name, Text: withoutLossOfData(text), Level: Warning, Node: n.Name, Patience: patience})
+		p := Problem{Key: kind + " " + n.Name, Text: withoutLossOfData(text), Level: Warning, Node: n.Name, Patience: patience}
+		warnings = append(warnings, p)
 	}
 	addAbsence := func(text string) { warnings = append(warnings, facts.absence(text)) }
 	switch {
@@ -153,9 +154,11 @@ func (j judgement) nodeWarnings(facts NodeFacts, n Node) []Problem {
 	case n.Fitness == string(fitness.Unfit):
 		addAbsence(n.Name + " is unfit")
 	case facts.Report == nil && !j.IsCorosyncSilent:
-		addAbsence(n.Name + " does not report, so its server and its settings are unknown; run as root, and start or upgrade holdfast-cluster.service there")
+		addAbsence(n.Name + " does not report, so its server and its settings are unknown; " +
+			"run as root, and start or upgrade holdfast-cluster.service there")
 	case facts.Report != nil && facts.server() == nil:
-		addAbsence("the state of the server of " + n.Name + " is unknown: " + facts.Report.ServerError + "; run holdfast-cluster check there")
+		addAbsence("the state of the server of " + n.Name + " is unknown: " + facts.Report.ServerError +
+			"; run holdfast-cluster check there")
 	}
 	if facts.Report != nil && facts.Report.IsTakeoverSilent {
 		add("holdfast-takeover.service hangs on " + n.Name + ", so that node takes part in no early takeover; run there: systemctl restart holdfast-takeover")
@@ -164,7 +167,8 @@ func (j judgement) nodeWarnings(facts NodeFacts, n Node) []Problem {
 		addAs("link", ordinary, n.Name+": "+n.LinkProblem)
 	}
 	if d := n.Difference; d.Count > 0 && n.Name == j.holder {
-		addAs("difference", ordinary, d.Describe(n.Name)+", and has the floating IP, so clients do not see what "+d.From+" has; "+DifferenceRemedy)
+		addAs("difference", ordinary,
+			d.Describe(n.Name)+", and has the floating IP, so clients do not see what "+d.From+" has; "+DifferenceRemedy)
 	} else if d.Count > 0 {
 		addAs("difference", ordinary, d.Describe(n.Name)+"; "+DifferenceRemedy)
 	}

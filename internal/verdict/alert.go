@@ -252,7 +252,8 @@ func (a *Alerts) withLapsed(problems []Problem, elapsed time.Duration) []Problem
 
 // ended returns the keys of the open problems that have settled.
 func (a *Alerts) ended() []string {
-	return slices.DeleteFunc(slices.Sorted(maps.Keys(a.absent)), func(key string) bool { return a.absent[key] < a.pulse.Ledger[key].settleTime() })
+	keys := slices.Sorted(maps.Keys(a.absent))
+	return slices.DeleteFunc(keys, func(key string) bool { return a.absent[key] < a.pulse.Ledger[key].settleTime() })
 }
 
 // dueMessage returns the message that the operator lacks, or nil. What begins or ends at about the same time shares one.

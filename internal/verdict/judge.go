@@ -72,7 +72,8 @@ func Judge(f Facts) Verdict {
 	case !v.SurvivesLoss:
 		v.Level, v.Summary = Warning, serving+", but the cluster may not survive the loss of another node: "+risk+"."
 	case len(v.Warnings) > 0:
-		v.Level, v.Summary = Warning, serving+", and the cluster would survive the loss of any node, but "+listSubjects(subjects(v.Problems), 1)+"."
+		problem := listSubjects(subjects(v.Problems), 1)
+		v.Level, v.Summary = Warning, serving+", and the cluster would survive the loss of any node, but "+problem+"."
 	default:
 		v.Level, v.Summary = OK, serving+", and the cluster would survive the loss of any node."
 	}

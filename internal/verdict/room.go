@@ -14,7 +14,8 @@ func FullDirectories(node string, directories []string) string {
 }
 
 func diskProblem(key, node string, disk findings.Disk) Problem {
-	return Problem{Key: key + " " + node + " " + disk.Directory, Text: disk.Judge(node).String(), Level: Warning, Node: node, Patience: urgent}
+	key += " " + node + " " + disk.Directory
+	return Problem{Key: key, Text: disk.Judge(node).String(), Level: Warning, Node: node, Patience: urgent}
 }
 
 // almostFullDisks returns a second problem for each of these disks, because the alert of the first one can be days old.

@@ -53,7 +53,8 @@ func (j judgement) disabledWait() (what, remedy string) {
 		return "the restore on " + n.Name, n.restore().remedy(n.Name)
 	}
 	if node := j.BackupNode; node != "" && j.node(node).Report == nil {
-		return j.Disabled + ", which a restore on " + node + " may have disabled", "start " + node + ", and run there: holdfast-backup status"
+		return j.Disabled + ", which a restore on " + node + " may have disabled",
+			"start " + node + ", and run there: holdfast-backup status"
 	}
 	return j.Disabled + ", which is disabled", "run: pcs resource enable " + j.Disabled
 }

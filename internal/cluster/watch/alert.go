@@ -167,9 +167,12 @@ func (a *alerter) send(command string, m *verdict.Message, s status.Status) stat
 
 // readLedger returns the stored ledger. If the file is lost, the other nodes have a copy.
 func readLedger(m host.Machine, file, levelFile string) (ledger verdict.Ledger) {
-	var last struct{ Level verdict.Level }
-	if json.Unmarshal([]byte(m.Read(file)), &ledger) == nil || json.Unmarshal([]byte(m.Read(levelFile)), &last) != nil || last.Level == verdict.OK {
+	if err := json.Unmarshal([]byte(m.Read(file)), &ledger); err == nil {
 		return ledger
+	}
+	var last struct{ Level verdict.Level }
+	if err := json.Unmarshal([]byte(m.Read(levelFile)), &last); err != nil || last.Level == verdict.OK {
+		return nil
 	}
 	return verdict.Ledger{verdict.EarlierKey: {
 		Level: last.Level, Time: m.Stat(levelFile).Modified, Subject: "the problem of the last alert of " + m.Node, Sender: m.Node,
