@@ -130,15 +130,27 @@ func (s *service) resume(ctx context.Context, silence time.Duration) {
 	go s.system.followCIB(following, s.placement, s.placements)
 }
 
-// awaitPlacement waits for the CIB after resume, unless a known address may have to go.
-func (s *service) awaitPlacement(ctx context.Context) {
-	isInDoubt := s.saved.Server.State != decide.Primary || s.saved.Absence != nil
-	if slices.ContainsFunc(s.addresses, func(f *floatingIP) bool { return isInDoubt || f.isReplaced() }) {
-		return
-	}
-	select {
-	case p := <-s.placements:
-		s.applyPlacement(ctx, p)
-	case <-time.After(cibPatience):
+// awaitPlacement waits for the CIB after resume, until a known address may have to go. It returns the gates of the views
+// that arrive meanwhile.
+func (s *service) awaitPlacement(ctx context.Context) (gates []io.Closer) {
+	for limit := time.After(cibPatience); ; {
+		for len(s.clients.Leases) > 0 { // a later round would take them for new ones
+			s.applyLease(<-s.clients.Leases)
+		}
+		isInDoubt := s.saved.Server.State != decide.Primary || s.saved.Absence != nil
+		if slices.ContainsFunc(s.addresses, func(f *floatingIP) bool { return isInDoubt || f.isReplaced() }) {
+			return gates
+		}
+		select {
+		case <-s.views.added:
+			gates = append(gates, s.applyViews()...)
+		case l := <-s.clients.Leases:
+			s.applyLease(l)
+		case p := <-s.placements:
+			s.applyPlacement(ctx, p)
+			return gates
+		case <-limit:
+			return gates
+		}
 	}
 }

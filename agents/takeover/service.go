@@ -116,7 +116,7 @@ func (s *service) run(ctx context.Context) {
 			s.applyLease(e.lease)
 		}
 		if isDelayed {
-			s.awaitPlacement(ctx)
+			gates = append(gates, s.awaitPlacement(ctx)...)
 		}
 		select { // a view must not count for a holder that has already changed
 		case p := <-s.placements:
