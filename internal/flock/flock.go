@@ -19,6 +19,15 @@ const retryPause = 20 * time.Millisecond
 // Open locks a file, and returns it open for reading and writing. It creates the file and its directory if they are
 // missing. If another process keeps the lock for longer than patience, the error is ErrLocked.
 func Open(path string, patience time.Duration) (*os.File, error) {
+	return open(path, syscall.LOCK_EX, patience)
+}
+
+// OpenShared is Open for a lock that several processes can have, and that only excludes the one of Open.
+func OpenShared(path string, patience time.Duration) (*os.File, error) {
+	return open(path, syscall.LOCK_SH, patience)
+}
+
+func open(path string, kind int, patience time.Duration) (*os.File, error) {
 	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
 		return nil, err
 	}
@@ -27,7 +36,7 @@ func Open(path string, patience time.Duration) (*os.File, error) {
 		return nil, err
 	}
 	for begin := time.Now(); ; time.Sleep(retryPause) {
-		if err = try(file, syscall.LOCK_EX); err == nil {
+		if err = try(file, kind); err == nil {
 			return file, nil
 		}
 		if !errors.Is(err, ErrLocked) || time.Since(begin) >= patience {

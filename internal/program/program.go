@@ -32,6 +32,10 @@ type Program struct {
 	// Only a [Runner] uses these fields.
 	OnLine func(string) // is called with each line of standard error
 	Seal   *Seal        // nil: the program reaches all files and the network
+	// OnStart is called with the ID of the process, which is also that of its process group.
+	OnStart func(pid int)
+	// HasOwnPIDs gives the program a PID namespace, so that it can send no signal to other processes.
+	HasOwnPIDs bool
 }
 
 // Tool returns a program whose output does not depend on the language of the user.

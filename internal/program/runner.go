@@ -43,6 +43,9 @@ func (r Runner) Run(ctx context.Context, p Program) (string, error) {
 	}
 	ended, err := Start(cmd, p)
 	if err == nil {
+		if p.OnStart != nil {
+			p.OnStart(cmd.Process.Pid)
+		}
 		err = <-ended
 	}
 	if err == nil {
@@ -85,6 +88,11 @@ func (r Runner) Prepare(ctx context.Context, p Program) *exec.Cmd {
 	// And ssh, which restic starts, cannot wait for an answer from the terminal. Pdeathsig ends the
 	// program if this one is killed.
 	cmd.SysProcAttr.Setsid, cmd.SysProcAttr.Pdeathsig, cmd.WaitDelay = true, p.Stop, stopTime
+	if a := cmd.SysProcAttr; p.HasOwnPIDs {
+		if a.Cloneflags = syscall.CLONE_NEWPID; os.Geteuid() != 0 { // other users can create it only in a user namespace
+			a.Cloneflags |= syscall.CLONE_NEWUSER
+		}
+	}
 	return cmd
 }
 
