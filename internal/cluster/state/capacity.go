@@ -3,11 +3,10 @@ package state
 import (
 	"cmp"
 	"math"
-	"path"
-	"slices"
-	"strconv"
 	"strings"
 	"time"
+
+	"holdfast/internal/capacity"
 )
 
 // Capacity is what a server can use of its machine. A value that cannot be read is 0.
@@ -22,67 +21,22 @@ func (o *Observation) Capacity() Capacity {
 	return once(o, "capacity", func() Capacity {
 		unit := o.showSystemd(MariaDB, "--property=MemoryMax,MemoryHigh,CPUQuotaPerSecUSec")
 		quota, _ := time.ParseDuration(strings.ReplaceAll(unit["CPUQuotaPerSecUSec"], " ", "")) // 0 for infinity
-		memory := []float64{1024 * firstNumber(`^MemTotal: *(\d+)`, o.Read("/proc/meminfo")), number(unit["MemoryMax"]), number(unit["MemoryHigh"])}
-		cpus := []float64{number(o.Output("env", "-u", "OMP_NUM_THREADS", "-u", "OMP_THREAD_LIMIT", "nproc").Stdout), quota.Seconds()}
-		for _, dir := range o.cgroups() {
-			// Only version 1 shows the limits of the cgroups above that of a container.
-			memory = append(memory, firstNumber(`^hierarchical_memory_limit (\d+)`, o.Read(dir+"/memory.stat")),
-				number(o.Read(dir+"/memory.max")), number(o.Read(dir+"/memory.high")))
+		files := capacity.Files(o.Read)
+		cgroups := files.Cgroups("1", "system.slice") // that of systemd's services
+		memory, _ := files.Memory(cgroups)
+		memory = capacity.LeastLimit(memory, capacity.Number(unit["MemoryMax"]), capacity.Number(unit["MemoryHigh"]))
+		cpus := []float64{capacity.Number(o.Output("env", "-u", "OMP_NUM_THREADS", "-u", "OMP_THREAD_LIMIT", "nproc").Stdout), quota.Seconds()}
+		for _, dir := range cgroups {
 			limit, period, _ := strings.Cut(cmp.Or(o.Read(dir+"/cpu.max"), o.Read(dir+"/cpu.cfs_quota_us")+" "+o.Read(dir+"/cpu.cfs_period_us")), " ")
-			cpus = append(cpus, number(limit)/max(number(period), 1))
+			cpus = append(cpus, capacity.Number(limit)/max(capacity.Number(period), 1))
 		}
 		disk := o.Output("df", "--block-size=1M", "--output=size", "--", cmp.Or(o.Options().Get("datadir"), "/var/lib/mysql")).Stdout
-		return Capacity{Memory: int(leastLimit(memory) / (1 << 20)), Disk: int(firstNumber(`^ *(\d+)$`, disk)), CPUs: int(math.Ceil(leastLimit(cpus)))}
+		return Capacity{Memory: int(memory / (1 << 20)), Disk: int(firstNumber(`^ *(\d+)$`, disk)), CPUs: int(math.Ceil(capacity.LeastLimit(cpus...)))}
 	})
 }
 
-// cgroups returns the directory of systemd's slice for services and those above it, in each hierarchy that can limit
-// memory or CPU time. See cgroups(7) for the formats.
-func (o *Observation) cgroups() []string {
-	roots := map[string]string{} // of systemd, by controller; "" is version 2
-	for line := range strings.Lines(o.Read("/proc/1/cgroup")) {
-		if f := strings.SplitN(strings.TrimSpace(line), ":", 3); len(f) == 3 {
-			for controller := range strings.SplitSeq(f[1], ",") {
-				roots[controller] = strings.TrimSuffix(f[2], "/init.scope")
-			}
-		}
-	}
-	var dirs []string
-	for line := range strings.Lines(o.Read("/proc/self/mountinfo")) {
-		before, after, _ := strings.Cut(line, " - ")
-		mount, system := strings.Fields(before), strings.Fields(after)
-		if len(mount) < 5 || len(system) < 3 {
-			continue
-		}
-		for _, controller := range []string{"", "memory", "cpu"} {
-			if controller == "" && system[0] == "cgroup2" || system[0] == "cgroup" && slices.Contains(strings.Split(system[2], ","), controller) {
-				// A container may have mounted only its own part of the hierarchy.
-				for dir := path.Join("/", strings.TrimPrefix(roots[controller], mount[3]), "system.slice"); dir != "/"; dir = path.Dir(dir) {
-					dirs = append(dirs, mount[4]+dir)
-				}
-				dirs = append(dirs, mount[4])
-			}
-		}
-	}
-	return dirs
-}
-
-// number returns 0 for a text such as "max", and for that of a missing file.
-func number(text string) float64 {
-	n, _ := strconv.ParseUint(strings.TrimSpace(text), 10, 64)
-	return float64(n)
-}
-
 func firstNumber(pattern, text string) float64 {
-	return number(append(Submatches(pattern, text), "")[0])
-}
-
-// leastLimit returns the smallest value except for 0, which is no limit; or 0.
-func leastLimit(values []float64) float64 {
-	if values = slices.DeleteFunc(values, func(v float64) bool { return v == 0 }); len(values) == 0 {
-		return 0
-	}
-	return slices.Min(values)
+	return capacity.Number(append(Submatches(pattern, text), "")[0])
 }
 
 // Sizes returns the options of a server for this capacity, as numbers; those of sizes are in MB. No value falls when
