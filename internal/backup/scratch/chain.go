@@ -86,7 +86,7 @@ func prepare(ctx context.Context, r program.Runner, datadir, version string, arg
 	if err := cmp.Or(err, removeLinks(datadir)); err != nil {
 		return err
 	}
-	own := ""
+	args, own := append(args, "--use-memory="+bufferPool(datadir)), ""
 	banner := regexp.MustCompile(`based on MariaDB server (\d+\.\d+\.)`)
 	_, err = r.Run(ctx, program.Program{
 		// It reads the options of the copy, and no others, without being told to.

@@ -65,7 +65,7 @@ func fixedOptions() []string {
 		"--skip-networking", "--skip-log-bin", "--wsrep-on=OFF", "--event-scheduler=OFF", "--performance-schema=OFF",
 		// The server ignores DATA DIRECTORY and INDEX DIRECTORY, and creates all tables in datadir.
 		"--skip-symbolic-links",
-		"--innodb-buffer-pool-size=256M", "--innodb-buffer-pool-dump-at-shutdown=OFF", "--innodb-flush-log-at-trx-commit=0",
+		"--innodb-buffer-pool-dump-at-shutdown=OFF", "--innodb-flush-log-at-trx-commit=0",
 		// A transaction that was open during the backup keeps its locks until it is rolled back, which can take hours.
 		"--innodb-lock-wait-timeout=100000000",
 		"--max-allowed-packet=1G", "--plugin-maturity=unknown",
@@ -110,6 +110,7 @@ func Start(ctx context.Context, r program.Runner, datadir string) (*Server, erro
 	// starts, and would then keep the lock of this node.
 	p := program.Program{Account: account, Dir: datadir, Stop: syscall.SIGKILL, Seal: seal, Env: []string{"TZ=:" + localZone}, Command: append([]string{
 		"mariadbd", "--defaults-file=" + filepath.Join(datadir, server.OptionFile), "--datadir=" + datadir, "--tmpdir=" + temporaryDirectory,
+		"--innodb-buffer-pool-size=" + bufferPool(datadir),
 	}, fixedOptions()...)}
 	s := &Server{datadir: datadir, process: r.Prepare(ctx, p), log: &program.LineWriter{}}
 	if s.directory, err = os.Open(datadir); err != nil {
