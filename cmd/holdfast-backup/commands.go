@@ -169,7 +169,7 @@ func suggestBackups(c *cobra.Command) cobra.CompletionFunc {
 		if err != nil {
 			return nil
 		}
-		store := node.New(s, program.Runner{}, io.Discard).Store
+		store := node.New(s, program.Runner{}, io.Discard, io.Discard).Store
 		store.TrustsCache = true
 		stored, err := store.Read(ctx)
 		if err != nil {

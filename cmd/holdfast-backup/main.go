@@ -36,7 +36,7 @@ func newCommand() *cobra.Command {
 	}
 	root.AddCommand(
 		runCommand(), logsCommand(), listCommand(), statusCommand(), verifyCommand(), findCommand(), restoreCommand(),
-		undoCommand(), initCommand(), checkSettingsCommand(), resticCommand(),
+		undoCommand(), initCommand(), checkSettingsCommand(), checkStoreCommand(), resticCommand(),
 	)
 	return root
 }
@@ -80,7 +80,7 @@ func (m mode) run(c *cobra.Command, settings string, args []string, do action) e
 		}
 		defer r.Lock.Close()
 	}
-	h := node.New(s, r, c.OutOrStdout())
+	h := node.New(s, r, c.OutOrStdout(), c.ErrOrStderr())
 	execute := func() error { return do(c.Context(), h, args, c.OutOrStdout()) }
 	if m.isLocked {
 		return h.WithWorkDirectory(execute)
@@ -92,10 +92,11 @@ func (m mode) run(c *cobra.Command, settings string, args []string, do action) e
 const lockFile = "/run/holdfast/backup.lock"
 
 // lockNode locks this node for one holdfast-backup. path is the lock file, which lockNode creates if
-// necessary. If another one has the lock, it returns an error after 200 ms. The kernel releases the lock
+// necessary. If another one has the lock, it returns an error after a second. The kernel releases the lock
 // when all processes that have the file open have ended.
 func lockNode(path string) (*os.File, error) {
-	file, err := flock.Open(path, 200*time.Millisecond) // holdfast-cluster holds the lock for an instant, to see whether a backup runs
+	// holdfast-cluster holds the lock for a moment, to see whether a backup runs, or to clean up after one that was killed.
+	file, err := flock.Open(path, time.Second)
 	if errors.Is(err, flock.ErrLocked) {
 		return nil, errors.New("another holdfast-backup, or a program that it started, still runs on this node; see: systemctl status holdfast-backup")
 	} else if err != nil {

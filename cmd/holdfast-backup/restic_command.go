@@ -20,7 +20,10 @@ shell, so a value can contain any character. All words from COMMAND on are those
 of restic, and so is the exit status.
 
 The store has the only copy of the backups. Commands such as forget delete
-backups without a check whether later ones need them.`,
+backups without a check whether later ones need them.
+
+restic unlock would send SIGHUP to each process that has the PID of an old lock.
+So it runs in a PID namespace, and only while no other restic runs on the node.`,
 		Example: "  holdfast-backup restic check\n  holdfast-backup restic snapshots --tag holdfast=full",
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) == 0 {
@@ -30,7 +33,7 @@ backups without a check whether later ones need them.`,
 		},
 	}
 	c.Flags().SetInterspersed(false)
-	return onHost(c, mode{}, func(_ context.Context, h node.Host, args []string, _ io.Writer) error {
-		return h.Store.Exec(args)
+	return onHost(c, mode{}, func(ctx context.Context, h node.Host, args []string, out io.Writer) error {
+		return h.Store.Exec(ctx, args, out)
 	})
 }

@@ -90,7 +90,7 @@ func timePlainBackup(b *testing.B, s *mariadbtest.Server) time.Duration {
 func timeOwnBackup(b *testing.B, s *mariadbtest.Server) (copying, storing time.Duration) {
 	b.Helper()
 	client := server.Client{Client: s.Client()}
-	repository := store.Store{Environment: mariadbtest.NewRepository(b), Printf: b.Logf}
+	repository := store.Store{Environment: mariadbtest.NewRepository(b)}
 	layout, err := client.ReadLayout(b.Context())
 	if err != nil {
 		b.Fatal(err)

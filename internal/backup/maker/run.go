@@ -98,7 +98,7 @@ func (h Maker) backUpLocked(ctx context.Context, o Options) error {
 		}
 		return err
 	}
-	c, err := h.Store.Read(ctx)
+	c, err := h.Store.ReadUncached(ctx)
 	if err == nil {
 		err = h.Store.Forget(ctx, c.Expired(h.Policy, time.Now()))
 	}

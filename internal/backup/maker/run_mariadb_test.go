@@ -45,7 +45,7 @@ func startNode(t *testing.T, options ...string) testNode {
 	n.Host = node.Host{
 		Node: "db1", State: filepath.Join(directory, "state"), Printf: printf, Cluster: &nodetest.FakeCluster{},
 		Server: server.Client{Client: n.Client()},
-		Store:  store.Store{Environment: mariadbtest.NewRepository(t), Printf: printf},
+		Store:  store.Store{Environment: mariadbtest.NewRepository(t)},
 	}
 	n.Work, n.CompareBytes = filepath.Join(directory, "work"), 1e9
 	n.Policy = catalog.Policy{Interval: 24 * time.Hour, ChainTime: 7 * 24 * time.Hour, KeepChains: 4, ReplayEvery: 1}

@@ -19,13 +19,14 @@ import (
 	"holdfast/internal/program"
 )
 
-// New returns the host without a connection to Pacemaker. Its messages go to out.
-func New(s Settings, r program.Runner, out io.Writer) Host {
+// New returns the host without a connection to Pacemaker. Its messages go to out, and those about
+// long work with the store to progress.
+func New(s Settings, r program.Runner, out, progress io.Writer) Host {
 	name, _ := os.Hostname() // ConnectToPacemaker asks Pacemaker, which uses the same name
 	printf := func(format string, args ...any) { fmt.Fprintf(out, format+"\n", args...) }
 	return Host{
 		Node: name, State: stateDirectory, Printf: printf,
-		Settings: s, Runner: r, Store: store.Store{Runner: r, Environment: s.environment, Printf: printf},
+		Settings: s, Runner: r, Store: store.New(r, s.environment, progress),
 		Server: server.Client{Client: mariadb.Client{Runner: r}, ReadArguments: cluster.ReadServerArguments},
 	}
 }

@@ -31,7 +31,7 @@ func TestDroppedDatabase(t *testing.T) {
 	printf := func(format string, args ...any) { fmt.Fprintf(&output, format+"\n", args...) }
 	h := node.Host{
 		Node: "db1", State: filepath.Join(directory, "state"), Printf: printf, Cluster: &nodetest.FakeCluster{},
-		Server: server.Client{Client: s.Client()}, Store: store.Store{Environment: mariadbtest.NewRepository(t), Printf: printf},
+		Server: server.Client{Client: s.Client()}, Store: store.Store{Environment: mariadbtest.NewRepository(t)},
 	}
 	h.Work, h.CompareBytes = filepath.Join(directory, "work"), 1e9
 	h.Policy = catalog.Policy{Interval: 24 * time.Hour, ChainTime: 7 * 24 * time.Hour, KeepChains: 4, ReplayEvery: 1}

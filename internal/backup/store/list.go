@@ -4,23 +4,33 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"io"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 
 	"holdfast/internal/backup/catalog"
+	"holdfast/internal/program"
 )
 
 // Read returns the catalog of the backups and binary logs in the store. Each snapshot of the store is either in the
-// catalog, or among its unreadable ones.
+// catalog, or among its unreadable ones. Snapshots never change, so a command reads them from the store itself only until
+// they were all readable once, and afterwards from restic's cache.
 func (s Store) Read(ctx context.Context) (catalog.Catalog, error) {
-	ctx, cancel := context.WithTimeout(ctx, answerTime)
-	defer cancel()
-	snapshots, unreadable, err := s.readSnapshots(ctx)
+	return s.read(ctx, s.TrustsCache || s.known().isVerified)
+}
+
+// ReadUncached is Read without restic's cache, which would hide that a snapshot has been damaged meanwhile.
+func (s Store) ReadUncached(ctx context.Context) (catalog.Catalog, error) { return s.read(ctx, false) }
+
+func (s Store) read(ctx context.Context, usesCache bool) (catalog.Catalog, error) {
+	snapshots, unreadable, err := s.readSnapshots(ctx, usesCache)
 	if err != nil {
 		return catalog.Catalog{}, err
 	}
+	known := s.known()
+	known.snapshots, known.isVerified = len(snapshots), len(unreadable) == 0 && (known.isVerified || !usesCache)
 	c := catalog.Read(snapshots, time.Now())
 	for _, id := range unreadable {
 		c.Unreadable = append(c.Unreadable, "restic cannot read the file snapshots/"+id)
@@ -33,12 +43,12 @@ func (s Store) Read(ctx context.Context) (catalog.Catalog, error) {
 // If a snapshot is damaged, or the connection breaks, "restic snapshots" leaves snapshots out, writes a line to
 // standard error, and exits with 0. Such a line can also be the banner of ssh, so the answer is then compared with the
 // files in the store. Other nodes add and delete snapshots meanwhile, so only one that is missing twice is unreadable.
-func (s Store) readSnapshots(ctx context.Context) (snapshots []catalog.Snapshot, unreadable []string, err error) {
-	args := []string{"snapshots", "--json", "--no-lock", "--no-cache=" + strconv.FormatBool(!s.TrustsCache)}
+func (s Store) readSnapshots(ctx context.Context, usesCache bool) (snapshots []catalog.Snapshot, unreadable []string, err error) {
+	args := []string{"snapshots", "--json", "--no-lock", "--no-cache=" + strconv.FormatBool(!usesCache)}
 	for previous := []string(nil); ; previous = unreadable {
-		a, err := s.restic(ctx, "", "", args...)
+		a, err := s.restic(ctx, args...)
 		if err != nil {
-			return nil, nil, s.accessError(a, err)
+			return nil, nil, s.explain(newAccessError(a, err))
 		}
 		snapshots = nil
 		if err := json.Unmarshal([]byte(a.output), &snapshots); err != nil {
@@ -47,9 +57,9 @@ func (s Store) readSnapshots(ctx context.Context) (snapshots []catalog.Snapshot,
 		if len(a.messages) == 0 {
 			return snapshots, nil, nil
 		}
-		files, err := s.restic(ctx, "", "", "list", "snapshots", "--no-lock")
+		files, err := s.restic(ctx, "list", "snapshots", "--no-lock")
 		if err != nil {
-			return nil, nil, s.accessError(files, err)
+			return nil, nil, s.explain(newAccessError(files, err))
 		}
 		isListed := map[string]bool{}
 		for _, snapshot := range snapshots {
@@ -59,10 +69,24 @@ func (s Store) readSnapshots(ctx context.Context) (snapshots []catalog.Snapshot,
 		switch {
 		case slices.ContainsFunc(unreadable, func(id string) bool { return !slices.Contains(previous, id) }):
 		case len(unreadable) > 0 && a.mentions("could not load snapshots"): // the listing has failed, and not a file
-			return nil, nil, s.accessError(a, fmt.Errorf("restic: %s", a.messages[len(a.messages)-1]))
+			return nil, nil, s.explain(accessError{error: fmt.Errorf("restic: %s", a.messages[len(a.messages)-1])})
 		default:
 			return snapshots, unreadable, nil
 		}
+	}
+}
+
+// manySnapshots is more than three nodes archive in the time for which all archives are kept.
+const manySnapshots = 2000
+
+// fillCache loads all snapshots and indexes of a store with many of them into restic's cache. The commands that move data
+// need them, but have few connections.
+func (s Store) fillCache(ctx context.Context) {
+	if known := s.known(); known.snapshots > manySnapshots && !known.isCached {
+		known.isCached = true
+		// The next command reports an error.
+		_, _ = s.run(ctx, program.Program{Command: []string{"snapshots", "--json", "--no-lock"}, Stdout: io.Discard})
+		_, _ = s.run(ctx, program.Program{Command: []string{"list", "blobs", "--no-lock"}, Stdout: io.Discard})
 	}
 }
 
@@ -77,7 +101,7 @@ type File struct {
 // ListFiles lists the files of a snapshot, without those in its directories.
 func (s Store) ListFiles(ctx context.Context, snapshot string) (files []File, err error) {
 	err = s.repeat(ctx, func(ctx context.Context) error {
-		a, err := s.restic(ctx, "", "", "ls", "--json", "--no-lock", snapshot)
+		a, err := s.restic(ctx, "ls", "--json", "--no-lock", snapshot)
 		if err != nil {
 			return err
 		}

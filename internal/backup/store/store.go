@@ -9,7 +9,6 @@ import (
 	"os"
 	"slices"
 	"strings"
-	"syscall"
 	"time"
 
 	"holdfast/internal/backup/disk"
@@ -20,57 +19,10 @@ import (
 type Store struct {
 	program.Runner
 	Environment []string
-	Printf      func(format string, args ...any)
 	// TrustsCache lets Read use restic's copies of the snapshots on this node. That saves a request for each snapshot, but
 	// hides a damaged one.
 	TrustsCache bool
-}
-
-// answerTime is how long the store may take to answer a question. restic itself would try to reach
-// an unreachable one for a quarter of an hour.
-const answerTime = 2 * time.Minute
-
-// answer is what restic has written.
-type answer struct {
-	output   string
-	messages []string // the lines of standard error
-}
-
-// mentions reports whether one of the messages contains a text. Warnings can come before the cause of a failure.
-func (a answer) mentions(text string) bool {
-	return slices.ContainsFunc(a.messages, func(line string) bool { return strings.Contains(line, text) })
-}
-
-// restic runs restic in the directory dir. stdin is the text for its standard input.
-func (s Store) restic(ctx context.Context, dir, stdin string, args ...string) (a answer, err error) {
-	// SIGINT lets restic remove its lock from the repository.
-	p := program.Program{Command: append([]string{"restic"}, args...), Dir: dir, Env: s.Environment, Stop: syscall.SIGINT}
-	if stdin != "" {
-		p.Stdin = strings.NewReader(stdin)
-	}
-	p.OnLine = func(line string) { a.messages = append(a.messages, line) }
-	a.output, err = s.Run(ctx, p)
-	isCause := func(line string) bool {
-		return strings.Contains(line, "Fatal: ") || strings.Contains(line, lockMessage)
-	}
-	if i := slices.IndexFunc(a.messages, isCause); err != nil && i > 0 && !strings.Contains(err.Error(), a.messages[i]) {
-		if cause := program.Error(ctx, "restic", err, a.messages[i]); ctx.Err() == nil && cause.Error() != err.Error() {
-			err = fmt.Errorf("%w; %w", err, cause)
-		}
-	}
-	return a, err
-}
-
-// lockMessage is a part of the message of restic if another one has locked the repository.
-const lockMessage = "already locked"
-
-// accessError adds the address of the repository to err, the error of the first access to it. If
-// there may be no repository, it also adds the command that creates one.
-func (s Store) accessError(a answer, err error) error {
-	if a.mentions("Is there a repository at the following location") || a.mentions("unable to open config file") {
-		return fmt.Errorf("there is no backup store at %s, or it is not reachable (%w); for a new store, run: holdfast-backup init", s.Location(), err)
-	}
-	return fmt.Errorf("the backup store %s is not available: %w", s.Location(), err)
+	session     *session
 }
 
 // Location returns the address of the repository without a password in it.
@@ -88,10 +40,8 @@ func (s Store) Location() string {
 
 // Create makes a new repository.
 func (s Store) Create(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, answerTime)
-	defer cancel()
 	// Version 2 compresses the backups. restic 0.14 does not use it by default.
-	if _, err := s.restic(ctx, "", "", "init", "--repository-version", "2"); err != nil {
+	if _, err := s.restic(ctx, "init", "--repository-version", "2", "--option", "s3.retries=2"); err != nil {
 		return fmt.Errorf("create the backup store %s: %w", s.Location(), err)
 	}
 	return nil
@@ -107,18 +57,23 @@ const (
 // change runs a restic command that changes the repository. restic locks the repository itself.
 // While another restic has the lock, change repeats the command, for lockTime at most.
 func (s Store) change(ctx context.Context, dir, stdin string, args ...string) (string, error) {
+	s.fillCache(ctx)
 	begin := time.Now()
 	for wait := time.Duration(0); ; wait += lockPause {
-		a, err := s.restic(ctx, dir, stdin, args...)
+		p := program.Program{Command: args, Dir: dir}
+		if stdin != "" {
+			p.Stdin = strings.NewReader(stdin)
+		}
+		a, err := s.run(ctx, p)
 		if err == nil || !a.mentions(lockMessage) || time.Since(begin) > lockTime {
 			return a.output, err
 		}
-		// A restic that was killed has left its lock. "unlock" removes only such a lock.
-		if _, err := s.restic(ctx, "", "", "unlock"); err != nil {
+		// A restic that was killed has left its lock.
+		if _, err := s.unlock(ctx, "unlock"); err != nil && !errors.Is(err, errResticRuns) {
 			return "", err
 		}
 		if wait == lockPause {
-			s.Printf("waiting for the backup store: %v", err)
+			s.reportf("waiting for the backup store: %v", err)
 		}
 		select {
 		case <-ctx.Done():
@@ -174,11 +129,8 @@ func (s Store) Discard(ctx context.Context, snapshot string) error {
 	return err
 }
 
-// outageTime is how long a restore waits for a store that does not answer.
-const (
-	outageTime  = 15 * time.Minute
-	outagePause = 30 * time.Second // between two attempts to reach the store
-)
+// outagePause is the time between two attempts of a restore to reach the store.
+const outagePause = 30 * time.Second
 
 // repeat calls a function that reads from the store. If the function fails, repeat waits until the
 // store answers, and calls the function once more: a restore that has taken hours must not fail
@@ -188,14 +140,14 @@ func (s Store) repeat(ctx context.Context, read func(context.Context) error) err
 	if err == nil || ctx.Err() != nil {
 		return err
 	}
-	s.Printf("waiting for the backup store: %v", err)
+	s.reportf("waiting for the backup store: %v", err)
 	for begin := time.Now(); time.Since(begin) < outageTime; {
 		select {
 		case <-ctx.Done():
 			return context.Cause(ctx)
 		case <-time.After(outagePause):
 		}
-		if _, unreachable := s.Read(ctx); unreachable == nil {
+		if s.open(ctx, "--no-lock") == nil {
 			return read(ctx)
 		}
 	}
@@ -208,16 +160,17 @@ func (s Store) Load(ctx context.Context, snapshot, dir string, included ...strin
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return err
 	}
+	s.fillCache(ctx)
 	args := []string{"restore", snapshot, "--target", dir}
 	for _, name := range included {
 		args = append(args, "--include", "/"+name)
 	}
 	restore := func(ctx context.Context) error {
-		a, err := s.restic(ctx, "", "", args...)
+		a, err := s.restic(ctx, args...)
 		if err != nil && a.mentions("unable to create lock") {
 			// A lost node may have left its lock, or the store is read-only. Neither must prevent a
 			// restore.
-			_, err = s.restic(ctx, "", "", append(args, "--no-lock")...)
+			_, err = s.restic(ctx, append(args, "--no-lock")...)
 		}
 		return err
 	}

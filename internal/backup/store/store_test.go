@@ -31,7 +31,7 @@ func testStore(t *testing.T, restic string) (Store, string) {
 	t.Helper()
 	dir := t.TempDir()
 	executable.Replace(t, "restic", "cd "+dir+"\n"+restic)
-	return Store{Printf: t.Logf}, dir
+	return Store{}, dir
 }
 
 // TestLockedStore: a killed restic has left a lock, which "restic unlock" removes.
@@ -61,7 +61,7 @@ func TestStoreRestarts(t *testing.T) {
 		case "$*" in
 		snapshots*) echo '[]' ;;
 		*damaged*) echo "Fatal: the pack is damaged" >&2; exit 1 ;;
-		ls*unreadable) echo 'Ignoring "unreadable": ciphertext verification failed' >&2 ;;
+		ls*unreadable*) echo 'Ignoring "unreadable": ciphertext verification failed' >&2 ;;
 		restore*unreadable*) echo "Fatal: ciphertext verification failed" >&2; exit 1 ;;
 		ls*) echo '{"type":"file","name":"binlog.000001"}' ;;
 		esac`)
@@ -120,7 +120,7 @@ func TestIncompleteSnapshotIsDeleted(t *testing.T) {
 		echo '{"snapshot_id":"ab"}'; echo "error: ibdata1 vanished" >&2; exit 3`)
 	_, err := s.Save(t.Context(), "", "db1", nil)
 	deleted, _ := os.ReadFile(filepath.Join(dir, "deleted"))
-	if err == nil || !strings.Contains(err.Error(), "vanished") || string(deleted) != "forget ab\n" {
+	if err == nil || !strings.Contains(err.Error(), "vanished") || !strings.HasPrefix(string(deleted), "forget ab ") {
 		t.Errorf("%v; ran restic %q", err, deleted)
 	}
 }

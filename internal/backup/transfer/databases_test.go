@@ -28,7 +28,7 @@ func (s servers) testDatabase(t *testing.T) {
 // testScratchServer: the source is a real scratch server, with a copy from a store.
 func (s servers) testScratchServer(t *testing.T) {
 	ctx, source, directory := t.Context(), clientOf(s.backup), mariadbtest.Directory(t)
-	repository, b := store.Store{Environment: mariadbtest.NewRepository(t), Printf: t.Logf}, catalog.Backup{ID: "test"}
+	repository, b := store.Store{Environment: mariadbtest.NewRepository(t)}, catalog.Backup{ID: "test"}
 	must := func(err error) {
 		t.Helper()
 		if err != nil {

@@ -13,7 +13,6 @@ import (
 	"holdfast/internal/backup/disk/disktest"
 	"holdfast/internal/backup/node"
 	"holdfast/internal/backup/server"
-	"holdfast/internal/backup/store"
 	"holdfast/internal/binlog/binlogtest"
 	"holdfast/internal/bootstrap"
 	"holdfast/internal/wsrep"
@@ -110,7 +109,7 @@ func NewHost(t *testing.T, restic string) (node.Host, *FakeCluster) {
 	printf := func(format string, args ...any) { t.Logf(format, args...) }
 	return node.Host{
 		Settings: node.Settings{Work: filepath.Join(dir, "work")}, State: filepath.Join(dir, "state"), Cluster: c,
-		Server: server.Client{Client: mariadbtest.Absent(t)}, Store: store.Store{Printf: printf}, Printf: printf,
+		Server: server.Client{Client: mariadbtest.Absent(t)}, Printf: printf,
 	}, c
 }
 

@@ -1,0 +1,47 @@
+package store
+
+import (
+	"io"
+	"time"
+
+	"holdfast/internal/program"
+)
+
+// session is what one command of holdfast-backup has found out about the store. The command runs one restic at a time.
+type session struct {
+	progress io.Writer
+	lockFile string // see [Store.announce]; "" in tests
+
+	isReached  bool // the last restic has succeeded
+	failure    error
+	failedAt   time.Time
+	isVerified bool // all snapshots were readable in the store itself
+	snapshots  int
+	isCached   bool // [Store.fillCache] has run
+}
+
+// New returns the store for one command. It reports long work and waits to progress.
+func New(r program.Runner, environment []string, progress io.Writer) Store {
+	return Store{Runner: r, Environment: environment, session: &session{progress: progress, lockFile: "/run/holdfast/restic.lock"}}
+}
+
+// known returns the session. A store without one begins each call anew.
+func (s Store) known() *session {
+	if s.session == nil {
+		return &session{progress: io.Discard}
+	}
+	return s.session
+}
+
+// failureTime is how long a failure to reach the store also counts for the next calls. A command that has failed still
+// reads the store for the status file, which would double the wait of the operator.
+const failureTime = 10 * time.Second
+
+func (s *session) setFailure(err error) { s.failure, s.failedAt = err, time.Now() }
+
+func (s *session) recentFailure() error {
+	if time.Since(s.failedAt) < failureTime {
+		return s.failure
+	}
+	return nil
+}

@@ -1,0 +1,102 @@
+package store
+
+import (
+	"cmp"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"holdfast/internal/backupstatus"
+	"holdfast/internal/program"
+	"holdfast/tests/executable"
+)
+
+// testSession is testStore for several calls of one command. The script gets its arguments written to the file calls.
+func testSession(t *testing.T, restic string) (s Store, calls func() string) {
+	t.Helper()
+	dir := t.TempDir()
+	executable.Replace(t, "restic", "cd "+dir+"; echo $* >> calls\n"+restic)
+	s = New(program.Runner{}, []string{"RESTIC_REPOSITORY=s3:http://127.0.0.1/a"}, io.Discard)
+	s.session.lockFile = filepath.Join(dir, "lock")
+	return s, func() string {
+		text, _ := os.ReadFile(filepath.Join(dir, "calls")) // then the test fails
+		return string(text)
+	}
+}
+
+// TestEndlessRetries: restic 0.18 repeats a request with a wrong key for a quarter of an hour. The real one is in s3_test.go.
+func TestEndlessRetries(t *testing.T) {
+	s, calls := testSession(t, `for i in 1 2 3; do echo "Stat(<config/>) returned error, retrying after 1s: Stat: wrong Access Key" >&2; done
+		sleep 600`)
+	for range 2 {
+		const want = "the backup store s3:http://127.0.0.1/a is not available: restic: Stat: wrong Access Key"
+		if _, err := s.Read(t.Context()); err == nil || err.Error() != want {
+			t.Errorf("%v, want %s", err, want)
+		}
+		s.session.failedAt = time.Now() // also on a slow machine
+	}
+	if strings.Count(calls(), "snapshots") != 1 {
+		t.Errorf("the second call has waited again:\n%s", calls())
+	}
+	if err := s.Exec(t.Context(), []string{"check"}, io.Discard); err == nil || !strings.Contains(err.Error(), "wrong Access Key") {
+		t.Errorf("holdfast-backup restic check: %v", err)
+	}
+}
+
+// TestSlowStore: a store that passes the test gets its time.
+func TestSlowStore(t *testing.T) {
+	s, calls := testSession(t, `[ $1 = snapshots ] || { touch tested; exit; }
+		echo "List(snapshot) returned error, retrying after 1s: slow down" >&2; until [ -e tested ]; do sleep 0.1; done; echo '[]'`)
+	if _, err := s.Read(t.Context()); err != nil || !strings.Contains(calls(), "cat config") {
+		t.Errorf("%v\n%s", err, calls())
+	}
+}
+
+func TestCacheIsUsedAfterOneWholeList(t *testing.T) {
+	const damaged = `[ $1 != list ] || { echo a; exit; }; echo "Ignoring a" >&2; echo '[]'`
+	for restic, want := range map[string]int{"echo '[]'": 1, damaged: 0} {
+		s, calls := testSession(t, restic)
+		_, first := s.Read(t.Context())
+		_, second := s.Read(t.Context())
+		_, third := s.ReadUncached(t.Context())
+		if err := cmp.Or(first, second, third); err != nil || strings.Count(calls(), "--no-cache=false --option s3.connections=64") != want {
+			t.Errorf("%v; want %d calls with the cache:\n%s", err, want, calls())
+		}
+	}
+}
+
+func TestCheck(t *testing.T) {
+	const unopened = `echo "Fatal: unable to open config file: Stat: `
+	for restic, want := range map[string]backupstatus.AccessState{
+		"": backupstatus.Usable,
+		unopened + `stat /a/config: no such file or directory" >&2; exit 1`:                          backupstatus.Missing,
+		unopened + `The Access Key Id you provided does not exist" >&2; exit 1`:                      backupstatus.Unavailable,
+		`echo "Fatal: wrong password or no key found" >&2; exit 1`:                                   backupstatus.Unavailable,
+		`case $* in *--no-lock*) ;; *) echo "unable to create lock: read-only" >&2; exit 1; esac`:    backupstatus.ReadOnly,
+		`case $* in *--no-lock*) ;; *) echo "repository is already locked by db2" >&2; exit 1; esac`: backupstatus.Usable,
+	} {
+		if s, _ := testSession(t, restic); s.Check(t.Context()).State != want {
+			t.Errorf("%s: %+v, want %s", restic, s.Check(t.Context()), want)
+		}
+	}
+}
+
+// TestUnlock: restic must not see the processes of this machine, and so must not run beside a restic with a lock.
+func TestUnlock(t *testing.T) {
+	s, _ := testSession(t, `echo $$`)
+	release, err := s.announce(t.Context(), program.Program{Command: []string{"backup"}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	var out strings.Builder
+	if err := s.Exec(t.Context(), []string{"unlock"}, &out); err == nil || out.Len() > 0 {
+		t.Errorf("beside a backup: %v, %q", err, &out)
+	}
+	release()
+	if a, err := s.run(t.Context(), program.Program{Command: []string{"unlock"}, HasOwnPIDs: true}); a.output != "1\n" {
+		t.Errorf("restic has the PID %q, %v; want 1", a.output, err)
+	}
+}
