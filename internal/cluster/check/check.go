@@ -111,7 +111,7 @@ func AfterSetup(s config.Settings, o *state.Observation) []Finding {
 	later := []string{PendingRestart(o), pendingOptions(s, o)}
 	for i, f := range findings {
 		if f.Level == Wrong && (strings.HasSuffix(f.Text, applyOptions) || f.Subject == "ids" || f.Subject == "backup" &&
-			s.Backup.Store == "") {
+			s.Backup.Store == "" || f.Subject == "store" && s.Backup.Store == "") {
 			findings[i].Level = Warning
 		}
 	}
@@ -193,6 +193,7 @@ func nodeParts() []part {
 		{"node", (*checker).checkPcsd}, {"network", (*checker).checkPackets}, {"fencing", (*checker).checkFenceDevices}, {"encryption", (*checker).checkEncryption},
 		{"secrets", (*checker).checkSecrets}, {"clock", (*checker).checkClock}, {"updates", (*checker).checkUpdates},
 		{"alerts", (*checker).checkAlertCommand}, {"backup", (*checker).checkBackupFiles},
+		{"store", (*checker).checkStore},
 	}
 }
 

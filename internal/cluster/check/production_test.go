@@ -87,7 +87,8 @@ func TestWhatProductionNeeds(t *testing.T) {
 // setup does not restart servers, and an operator with a backup.conf makes the first backup afterwards.
 func TestSetupOnlyWarnsOfWhatItDoesNotDo(t *testing.T) {
 	m := statetest.Healthy(t)
-	all(prints("SELECT @@GLOBAL.log_bin", "0\n"), writes(state.BackupSettingsFile, "RESTIC_REPOSITORY=/a"))(m)
+	all(prints("SELECT @@GLOBAL.log_bin", "0\n"), writes(state.BackupSettingsFile, "RESTIC_REPOSITORY=/a"),
+		prints("check-store", `{"state": "usable"}`))(m)
 	found := check.AfterSetup(statetest.Settings(t), m.Observe())
 	if len(found) != 2 || check.Verdict(found) != nil || slices.ContainsFunc(found, func(f check.Finding) bool { return f.Level != check.Warning }) {
 		t.Errorf("found %q, want two warnings", found)
