@@ -42,6 +42,9 @@ func StartBackupUnit() step.Plan {
 // shows that each node can use the store.
 func (t Task) firstBackup() step.Plan {
 	return step.If(t.Backup.Store != "", step.Decide(func(o *state.Observation) step.Plan {
+		if refusal := t.requireStore(o, "The cluster runs without backups"); refusal != nil {
+			return refusal
+		}
 		if _, isDone := t.readFirstBackup(o); isDone {
 			return nil
 		} else if t.DryRun {

@@ -45,6 +45,8 @@ func TestFirstBackup(t *testing.T) {
 			m.Print(list, `[{"id": "lost", "cluster": "other", "proven": true}]`)
 		}, succeed, "the store has backups of another cluster"},
 		{"store is not mounted", func(m *machine) { succeed(m); m.Fail(list, "no store") }, nothing, "the nodes have had a backup store, so no other one is created: no store"},
+		{"wrong key", func(m *machine) { m.Print("check-store", `{"state": "unavailable", "text": "wrong key"}`) }, nothing,
+			"wrong key\nThe cluster runs without backups."},
 		{"a node is not prepared", thenOn3(&state.BackupRun{}), nothing, "db3 cannot make backups"},
 		{"a node fails", func(m *machine) { m.Print(list, "[]") }, thenOn3(&state.BackupRun{HasFailed: true, Status: backupstatus.Status{Problem: "no key"}}),
 			round + "the cluster is set up, but holdfast-backup has failed on db3: no key."},

@@ -22,7 +22,8 @@ func (t Task) Setup() step.Plan {
 		t.authenticate(t.Names()),
 		step.Decide(func(o *state.Observation) step.Plan {
 			if !o.Corosync().IsCluster() {
-				return step.Sequence(t.warnOfTiming(o), t.createCluster(o), t.finishCluster(), t.loadTimeZones(true))
+				return step.Sequence(t.requireStore(o, "The cluster was not created"),
+					t.warnOfTiming(o), t.createCluster(o), t.finishCluster(), t.loadTimeZones(true))
 			}
 			return step.Sequence(t.warnOfTiming(o), t.startCluster(o),
 				step.Decide(func(o *state.Observation) step.Plan {
