@@ -67,6 +67,7 @@ func Run(ctx context.Context, m host.Machine, log io.Writer) {
 	go maintainPort(ctx, m, log)
 	go host.Repeat(ctx, io.Discard, func() error { return w.pulses.Run(ctx) }) // the verdict shows a failure
 	go host.Repeat(ctx, log, func() error { return w.watchDisks(ctx) })
+	go host.Repeat(ctx, log, func() error { return w.watchBackupLock(ctx) })
 	host.Repeat(ctx, log, func() error {
 		err := makeDirectory(filepath.Dir(verdict.File))
 		for err == nil {
