@@ -136,6 +136,19 @@ build/mlflow/bin/mlflow:
 	HOME=$(CURDIR)/build micromamba create --yes --quiet --root-prefix $(CURDIR)/build/mamba --prefix $(CURDIR)/build/mlflow \
 	  --override-channels --channel conda-forge mlflow-skinny=3.10 alembic cryptography flask numpy pandas pymysql sqlalchemy
 
+# Debian has no package of MinIO. Its restic is 0.14 in Debian 12, and 0.18 in Debian 13.
+.PHONY: s3-test
+build/s3/bin/minio:
+	@packaging/preflight s3
+	HOME=$(CURDIR)/build micromamba create --yes --quiet --root-prefix $(CURDIR)/build/mamba --prefix $(CURDIR)/build/s3 \
+	  --override-channels --channel conda-forge minio-server restic=0.18
+# Use a backup store on MinIO, with the restic of this machine and with that of conda-forge; SNAPSHOTS=26000.
+s3-test: build/s3/bin/minio
+	@packaging/preflight s3
+	for path in "$$PATH:$(CURDIR)/$(<D)" "$(CURDIR)/$(<D):$$PATH"; do
+	  PATH=$$path go test -tags s3 -count=1 -timeout 1h -parallel 8 -run '^TestS3' -v ./internal/backup/store
+	done
+
 # Debian 12 has old drivers, so they come from npm, from conda-forge, and from a root file system of Debian 13.
 .PHONY: drivers drivers-test
 # Install the drivers of Node.js, Python, PHP, Ruby, Perl and Java in build/drivers; needs Node.js 26 and micromamba.
