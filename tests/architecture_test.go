@@ -27,7 +27,7 @@ var layers = [][]string{
 	{"internal/wsrep", "internal/fitness", "internal/link", "internal/bootstrap", "internal/nodestate", "internal/findings",
 		"internal/verdict", "internal/slo", "internal/certificate", "internal/commitmark", "internal/movesignal", "internal/gtid",
 		"internal/backupstatus", "internal/eventstate", "internal/ddl", "internal/equality", "internal/definition", "internal/schemachange",
-		"internal/writerport"},
+		"internal/writerport", "internal/capacity"},
 	{"internal/pacemaker", "internal/mariadb", "internal/binlog", "internal/rowsum", "internal/ping", "internal/qb", "internal/corosync",
 		"internal/vote", "agents/internal"},
 }
@@ -48,6 +48,7 @@ var purePackages = []string{
 	"internal/backup/catalog", "internal/bootstrap", "agents/ipaddr2/plan", "crmbridge/incident", "crmbridge/sla", "crmbridge/health",
 	"internal/fitness", "internal/gtid", "internal/link", "internal/findings", "internal/verdict", "internal/nodestate", "agents/takeover/decide", "internal/certificate", "internal/mariadb/options",
 	"internal/ddl", "internal/equality", "internal/definition", "internal/schemachange", "internal/writerport",
+	"internal/capacity",
 	"internal/cluster/state", "internal/cluster/step", "internal/cluster/plan", "internal/cluster/change", "internal/cluster/check", "internal/cluster/status",
 }
 

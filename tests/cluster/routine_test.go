@@ -56,6 +56,7 @@ func routineCases() []routineCase {
 		certificateCases(),
 		secretCases(),
 		backupCases(),
+		storeCases(),
 		setupCases(),
 		settingCases(),
 		oneServerCases(),

@@ -54,6 +54,7 @@ func table() []row {
 		alone("conformance-deb", long, command("make", "conformance-deb")),
 		alone("conformance", long, command("make", "conformance")),
 		alone("feast", long, command("make", "feast-test")),
+		alone("s3", long, command("make", "s3-test")),
 		alone("trixie", long, testTrixie),
 		alone("load", long, testCrmbridgeUnderLoad),
 		alone("false-alarms", long, testNoFalseAlarms),
