@@ -17,9 +17,9 @@ func checkStoreCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "check-store [OPTION...]",
 		Short: "test whether this node can read and write the store",
-		Long: `Opens the store, and writes and deletes a lock there. This takes seconds, however
-many backups the store has. If it fails, the command prints the reason that
-restic gave, and the exit status is 1.
+		Long: `Opens the store, and writes and deletes a lock there. This takes seconds,
+however many backups the store has. If it fails, the command prints the reason
+that restic gave, and the exit status is 1.
 
 In JSON, state is usable, read_only, missing or unavailable.`,
 	}
