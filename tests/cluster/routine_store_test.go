@@ -11,7 +11,7 @@ import (
 // storeCases are about a backup store that cannot be used.
 func storeCases() []routineCase {
 	return []routineCase{
-		{name: "unreachable-store", expected: "setup, check and list print why restic cannot reach the store; a left lock ends", run: testUnreachableStore},
+		{name: "unreachable-store", expected: "setup, check and list print the reason of restic; a left lock ends", run: testUnreachableStore},
 	}
 }
 

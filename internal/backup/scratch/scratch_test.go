@@ -74,7 +74,8 @@ func TestStopTwice(t *testing.T) {
 // file systems, so the copy is below the restored data. Beside them, it could replace a directory of the operator.
 func TestIncrementalRestore(t *testing.T) {
 	executable.Replace(t, "restic", `echo "{\"tables\": [\"$2\"], \"options\": [\"old_mode=\", \"server_id=$2\"]}" > "$4/`+server.ManifestFile+`"`)
-	const checkDirectory = `[ "$2 $3" = "$2 --use-memory=256M" ] || { [ "${3#--incremental-dir=}" = "${2#--target-dir=}/.incremental/copy" ] && [ -d "${3#*=}" ]; }`
+	const checkDirectory = `[ $3 = --use-memory=256M ] ||
+		{ [ "${3#--incremental-dir=}" = "${2#--target-dir=}/.incremental/copy" ] && [ -d "${3#*=}" ]; }`
 	executable.Replace(t, "mariadb-backup", checkDirectory)
 	now := time.Now()
 	chain := catalog.Read([]catalog.Snapshot{

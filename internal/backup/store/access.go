@@ -22,7 +22,8 @@ var ( //nolint:gochecknoglobals // constants
 	// missingMessage matches what the backends report for a store that does not exist, and some of their other errors.
 	missingMessage = regexp.MustCompile(`(?i)unable to open config file|bucket.*(not exist|not found)|unable to open repo.*not exist`)
 	// refusalMessage matches those other errors.
-	refusalMessage = regexp.MustCompile(`(?i)dial tcp|connection (lost|reset)|access key|signature|denied|unauthorized|forbidden|x509:|tls:|HTTP response to`)
+	refusalMessage = regexp.MustCompile(
+		`(?i)dial tcp|connection (lost|reset)|access key|signature|denied|unauthorized|forbidden|x509:|tls:|HTTP response to`)
 )
 
 // newAccessError classifies err, with which a restic has ended.

@@ -77,7 +77,8 @@ func requestS3(method, path string, body []byte) (int, error) {
 	const headers, payload = "host;x-amz-content-sha256;x-amz-date", "UNSIGNED-PAYLOAD"
 	now := time.Now().UTC().Format("20060102T150405Z")
 	scope := now[:8] + "/us-east-1/s3/aws4_request"
-	canonical := fmt.Sprintf("%s\n%s\n\nhost:%s\nx-amz-content-sha256:%s\nx-amz-date:%s\n\n%s\n%[4]s", method, path, s3Address, payload, now, headers)
+	canonical := fmt.Sprintf("%s\n%s\n\nhost:%s\nx-amz-content-sha256:%s\nx-amz-date:%s\n\n%s\n%[4]s",
+		method, path, s3Address, payload, now, headers)
 	signature := []byte("AWS4" + s3Secret)
 	text := fmt.Sprintf("AWS4-HMAC-SHA256\n%s\n%s\n%x", now, scope, sha256.Sum256([]byte(canonical)))
 	for _, part := range []string{now[:8], "us-east-1", "s3", "aws4_request", text} {
@@ -91,7 +92,8 @@ func requestS3(method, path string, body []byte) (int, error) {
 	}
 	request.Header.Set("X-Amz-Date", now)
 	request.Header.Set("X-Amz-Content-Sha256", payload)
-	request.Header.Set("Authorization", fmt.Sprintf("AWS4-HMAC-SHA256 Credential=%s/%s, SignedHeaders=%s, Signature=%x", s3Key, scope, headers, signature))
+	request.Header.Set("Authorization", fmt.Sprintf("AWS4-HMAC-SHA256 Credential=%s/%s, SignedHeaders=%s, Signature=%x",
+		s3Key, scope, headers, signature))
 	response, err := http.DefaultClient.Do(request)
 	if err != nil {
 		return 0, err
