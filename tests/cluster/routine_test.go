@@ -58,6 +58,7 @@ func routineCases() []routineCase {
 		certificateCases(),
 		secretCases(),
 		backupCases(),
+		storeCases(),
 		setupCases(),
 		settingCases(),
 		oneServerCases(),
