@@ -95,6 +95,8 @@ func (m *Memory) find(o Observation) finding {
 		return m.last
 	case o.Answer == Refused:
 		return m.findWithoutConnection(o)
+	case m.awaitsDiskRetry(o):
+		return unfit(DiskFull, "disk was full: the server repeats its write within a minute")
 	case m.isStuck(o):
 		return m.stuckFinding()
 	}

@@ -104,6 +104,7 @@ func (m Memory) String() string {
 	}
 	s := m.standstill
 	fmt.Fprintf(&b, standstillFields, s.position, s.lastQuery, s.ticks, s.io, s.idle, s.calmView)
+	fmt.Fprint(&b, " ", s.full.UnixMilli())
 	return b.String()
 }
 
@@ -134,6 +135,10 @@ func ParseMemory(text string) (Memory, error) {
 	}
 	if _, err := fmt.Fscanf(r, standstillFields, others...); err != nil {
 		m.standstill = standstill{}
+	}
+	var full int64
+	if _, err := fmt.Fscan(r, &full); err == nil {
+		m.standstill.full = time.UnixMilli(full).UTC()
 	}
 	return m, nil
 }

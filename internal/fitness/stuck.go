@@ -13,6 +13,8 @@ const (
 	// unprovenIdleLimit is idleLimit if that peer publishes no position, but only that it has caught up. It may be
 	// working on the same write-set, which it notices within idleInterval.
 	unprovenIdleLimit = idleInterval + 2*time.Second
+	// diskRetryTime is more than the 60 s after which MariaDB repeats a write to a full disk (wait_for_free_space in mysys).
+	diskRetryTime = 70 * time.Second
 	// longestSample is the most that one observation counts for. So a pause of the machine proves nothing.
 	longestSample = time.Second
 	// idleTicks is the processor time, in hundredths of a second, that threads need only to repeat their waits.
@@ -40,6 +42,7 @@ type standstill struct {
 	ticks, io uint64 // when the server last worked
 	idle      time.Duration
 	sampled   time.Time
+	full      time.Time // when a disk was last full at this position
 
 	// calmView is Galera's view when no other node was joining; "" if one has been joining all the time.
 	calmView string
@@ -51,10 +54,11 @@ type standstill struct {
 //
 // A donor, and a server that a lock has desynced, wait by design. A lock also stops a server that is on its way back to
 // Synced, but only between two write-sets. The queue of a joiner is its own work when its transfer has ended, and only
-// then it takes part in flow control.
+// then it takes part in flow control. So does a donor after its transfer, although its state changes only when an applier
+// has reached that message.
 func (m *Memory) hasOwnWork(o Observation) bool {
 	switch {
-	case o.IsDonor || o.Committed <= 0:
+	case o.IsDonor && !o.RequestsPause && !m.IsReleased, o.Committed <= 0:
 		return false
 	case o.IsApplier:
 		return true
@@ -70,6 +74,11 @@ func (m Memory) NeedsEffort(o Observation) (lastQuery int64, isNeeded bool) {
 // measureStandstill updates for how long the server has done nothing for its work.
 func (m *Memory) measureStandstill(o Observation) {
 	s, e := &m.standstill, o.Effort
+	defer func() {
+		if o.FullOption != "" && s.position != 0 {
+			s.full = o.At
+		}
+	}()
 	switch {
 	case o.IsWorkUnknown && o.Committed == s.position:
 		return
@@ -87,7 +96,8 @@ func (m *Memory) measureStandstill(o Observation) {
 	}
 	step := min(max(o.At.Sub(s.sampled), 0), longestSample)
 	switch {
-	case s.lastQuery == 0 || e.WaitsForClient || o.IsDiskStalled || e.IO != s.io || e.Ticks < s.ticks || e.Ticks > s.ticks+idleTicks:
+	case s.lastQuery == 0 || e.WaitsForClient || o.IsDiskStalled || m.awaitsDiskRetry(o),
+		e.IO != s.io || e.Ticks < s.ticks || e.Ticks > s.ticks+idleTicks:
 		s.ticks, s.io, s.idle = e.Ticks, e.IO, 0
 	case e.IsRunning: // an idle server has such moments, too; one that works has hardly any others
 		s.idle = max(s.idle-step, 0)
@@ -95,6 +105,12 @@ func (m *Memory) measureStandstill(o Observation) {
 		s.idle = min(s.idle+step, unprovenIdleLimit+idleLimit)
 	}
 	s.lastQuery, s.sampled = e.LastQuery, o.At
+}
+
+// awaitsDiskRetry reports whether the server may sleep in a write that has found its disk full. It goes on by itself.
+func (m *Memory) awaitsDiskRetry(o Observation) bool {
+	full := m.standstill.full
+	return o.FullOption != "" || !full.IsZero() && o.At.Sub(full).Abs() < diskRetryTime
 }
 
 // WatchJoiner is the part of [Judge] for a server that is not synced yet. It reports whether Judge must take over: the

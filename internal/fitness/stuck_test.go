@@ -29,6 +29,9 @@ func TestStuckScenarios(t *testing.T) {
 	}
 	const waits, ends = "good, usable lagging, usable schema-change", "good, usable lagging, usable schema-change, unfit stuck W R"
 	receives := func(o *Observation, _ time.Duration) { o.IsReceiving = true }
+	isDonor := func(pauses bool) state {
+		return func(o *Observation, _ time.Duration) { o.IsDonor, o.RequestsPause = true, pauses }
+	}
 	joins := func(o *Observation, _ time.Duration) { o.IsSynced = false }
 	for name, periods := range map[string][]period{
 		"deadlocked appliers":        {{4 * s, alter(), waits}, {s, alter(), "usable schema-change, unfit stuck W R"}},
@@ -40,7 +43,8 @@ func TestStuckScenarios(t *testing.T) {
 		},
 		"an ALTER that waits for a client": {{long, alter(spends(func(e *Effort, _ time.Duration) { e.WaitsForClient = true })), waits}},
 		"the threads cannot be read":       {{long, alter(spends(func(e *Effort, _ time.Duration) { e.IsKnown = false })), waits}},
-		"a donor or a read lock":           {{long, alter(isDesynced, func(o *Observation, _ time.Duration) { o.IsDonor = true }), "usable desynced, usable schema-change"}},
+		"a donor or a read lock":           {{long, alter(isDesynced, isDonor(false)), "usable desynced, usable schema-change"}},
+		"a donor whose transfer has ended": {{5 * s, alter(isDesynced, isDonor(true)), "usable desynced, usable schema-change, unfit stuck W R"}},
 		"no node is ahead":                 {{long, alter(peers(level, level)), waits}},
 		"only a stuck node is ahead":       {{long, alter(peers(at(Unfit, Stuck, 500), level)), waits}},
 		"an older agent runs a statement":  {{long, alter(peers(at(Usable, SchemaChange, 0), level)), waits}},
@@ -205,5 +209,17 @@ func TestOnlyOneServerGetsTheTurn(t *testing.T) {
 		if leaver < 0 {
 			t.Errorf("seed %d: no server leaves", seed)
 		}
+	}
+}
+
+func TestServerSleepsAfterFullDisk(t *testing.T) {
+	ahead := Value{Level: Usable, Cause: FlowControl, Since: begin, Position: 500}
+	sleeps := stalledBy(Finishing, isApplier, queue(100), peers(ahead, ahead), spends(nil))
+	isDiskFull := func(o *Observation, _ time.Duration) { o.FullOption, o.FullDirectory = "log_bin", "/logs" }
+	const unfit = "unfit disk-full W R"
+	full, wait := period{20 * time.Second, all(sleeps, isDiskFull), unfit}, period{65 * time.Second, sleeps, unfit}
+	play(t, full, wait, period{time.Second, nil, "usable recovered R"})
+	if v := play(t, full, wait, period{15 * time.Second, sleeps, unfit + ", unfit commits-wait W R, unfit stuck W R"}); !v.MustLeave {
+		t.Errorf("a server that does not go on has the verdict %+v", v)
 	}
 }
