@@ -67,7 +67,7 @@ func (f *fakeServer) CachedConfig() (mariadb.Config, bool) {
 	return mariadb.Config{
 		Datadir: "/var/lib/mysql", RedoLogDir: f.n.redoLogDir, OtherData: f.n.otherData, BinaryLog: "/var/lib/mysql-binlog/holdfast",
 		Socket: f.n.cachedSocket, PIDFile: "/run/mysqld/mysqld.pid", BindAddress: "*", User: "mysql", Group: "mysql",
-		SSTDonor: f.n.configuredDonor, ProviderOptions: f.n.cachedOptions,
+		SSTDonor: f.n.configuredDonor, ProviderOptions: f.n.cachedOptions, SSTMethod: "mariabackup", Appliers: 4,
 	}, f.n.cachedSocket != ""
 }
 
@@ -149,6 +149,9 @@ func (f *fakeServer) Start(ctx context.Context, _ service.Options, start service
 	f.sim.countCall()
 	f.n.checkDataAreFree("a server")
 	f.n.startOptions, f.n.donors = start, start.Donors
+	if f.n.appliers, f.n.hasStartedWithOne = 4, start.OneApplier; start.OneApplier {
+		f.n.appliers = 1
+	}
 	f.sim.countCall() // the agent may be killed between writing the options and starting the unit
 	defer func() { f.n.startOptions = service.StartOptions{} }()
 	if f.n.startError != "" {

@@ -9,6 +9,7 @@ import (
 	"holdfast/agents/galera/local/system"
 	"holdfast/agents/galera/phase"
 	"holdfast/agents/galera/service"
+	"holdfast/agents/galera/transfer"
 	"holdfast/agents/internal/arbitrator"
 	"holdfast/internal/bootstrap"
 	"holdfast/internal/mariadb"
@@ -34,10 +35,12 @@ type simulation struct {
 	delayedUntil      time.Time
 	noRecords         bool // permanent attributes cannot be written
 	noQuorum          bool
-	membershipTimeout time.Duration // of Corosync; negative: it does not answer
-	floatingIP        string        // the node with the floating IP; "": the cluster has none
-	cibReads          int           // how often the agent read the attributes of this node from the CIB
-	beforeStatus      func()        // called before each reading of the cluster's status; may be nil
+	properties        map[string]string
+	closed            map[string]bool // ports, by "FROM TO PORT"
+	membershipTimeout time.Duration   // of Corosync; negative: it does not answer
+	floatingIP        string          // the node with the floating IP; "": the cluster has none
+	cibReads          int             // how often the agent read the attributes of this node from the CIB
+	beforeStatus      func()          // called before each reading of the cluster's status; may be nil
 
 	now         time.Time
 	actionBegin time.Time // when the last action began
@@ -134,15 +137,18 @@ type fakeNode struct {
 	cacheOverflow  int64
 	hasLostVote    bool // in its log
 	hasLostOnDDL   bool
+	orderError     int // of its lost vote
+	transfers      []transfer.Connection
 	hasIOError     bool // in its log
 
 	// Joining
-	joinDuration     time.Duration
-	joinStarted      time.Time // zero: the server is not joining
-	joinDestroysData bool      // a join fails, and leaves unreadable data
-	istFails         bool      // the next IST ends after one transaction, and Galera closes its connection
-	received         int64     // bytes of the state transfer after the first 123 MB
-	dataChanged      time.Time // when the state transfer last wrote
+	hasStartedWithOne bool // applier
+	joinDuration      time.Duration
+	joinStarted       time.Time // zero: the server is not joining
+	joinDestroysData  bool      // a join fails, and leaves unreadable data
+	istFails          bool      // the next IST ends after one transaction, and Galera closes its connection
+	received          int64     // bytes of the state transfer after the first 123 MB
+	dataChanged       time.Time // when the state transfer last wrote
 
 	// The datadir
 	innodb               bootstrap.Position // of the last transaction in the data
@@ -200,6 +206,7 @@ type fakeNode struct {
 // newSimulation returns three online nodes without data. The resource is stopped on all of them.
 func newSimulation(t *testing.T) *simulation {
 	s := &simulation{t: t, attrs: pacemaker.Attributes{}, permanent: pacemaker.Attributes{}, now: time.Now(), history: historyA, lastAcknowledged: -1}
+	s.properties, s.closed = map[string]string{}, map[string]bool{}
 	for _, name := range []string{"db1", "db2", "db3"} {
 		s.nodes = append(s.nodes, &fakeNode{
 			s: s, name: name, online: true, freeSpace: 1 << 30, role: "Stopped", innodb: bootstrap.NoPosition(), env: map[string]string{}, socket: defaultSocket,
@@ -295,6 +302,7 @@ func (s *simulation) runAction(node, action string, env ...string) (ocf.Code, st
 		return system.Deps{
 			Server: server, Helper: server, ServerLog: server, Watcher: server, Database: s.database(n, set.Socket), Appliers: fakeAppliers{n}, NoteDir: s.noteDir,
 			Cluster: &fakeCluster{s, n}, Files: files, StateFile: files, Host: &fakeHost{n}, Clock: &fakeClock{s, n}, Journal: fakeJournal{n},
+			Network: fakeNetwork{n},
 		}
 	}})
 	if action == "demote" {

@@ -12,6 +12,7 @@ import (
 	"holdfast/agents/galera/machine"
 	"holdfast/agents/galera/serverlog"
 	"holdfast/agents/galera/service"
+	"holdfast/agents/galera/transfer"
 	"holdfast/agents/internal/admission"
 	"holdfast/agents/internal/badlink"
 	"holdfast/agents/internal/degraded"
@@ -57,8 +58,8 @@ func newDeps(s system.Settings) system.Deps {
 		Server: server, Helper: service.Helper{Service: server}, ServerLog: serverlog.Log{File: s.LogFile, Started: server.Started},
 		Database: database, Appliers: monitor.Appliers{Local: database},
 		Watcher: &process.Watcher{PIDFile: s.PIDFile, Socket: s.Socket},
-		Cluster: pacemaker.New(),
-		Files:   &files.Files{Disk: disk.Disk{Datadir: s.Datadir, RedoLogDir: s.RedoLogDir}}, StateFile: &files.State{},
+		Cluster: pacemaker.New(), Network: transfer.Network{User: s.User},
+		Files: &files.Files{Disk: disk.Disk{Datadir: s.Datadir, RedoLogDir: s.RedoLogDir}}, StateFile: &files.State{},
 		Host:    localHost{},
 		Clock:   monitor.SystemClock{},
 		Journal: serverlog.Journal{},

@@ -30,7 +30,9 @@ type Config struct {
 	ProviderOptions string
 	SSTMethod       string
 	SSTDonor        string // wsrep_sst_donor; "": Galera chooses
+	SSTAddress      string // wsrep_sst_receive_address
 	StatusFile      string // wsrep_status_file; "": none
+	Appliers        int    // wsrep_slave_threads
 
 	WsrepOff       bool // wsrep_on=OFF
 	SkipNetworking bool
@@ -43,6 +45,11 @@ type Config struct {
 	// MissingMount is a mount point for Datadir or BinaryLog that is in /etc/fstab but not mounted; "" if
 	// there is none.
 	MissingMount string
+}
+
+// HasDefaultSSTPort reports whether a joining server awaits its donor on port 4444 of the address of its node.
+func (c Config) HasDefaultSSTPort() bool {
+	return slices.Contains([]string{"", "AUTO"}, c.SSTAddress) && slices.Contains([]string{"mariabackup", "rsync"}, c.SSTMethod)
 }
 
 // ConfigCache is the file in which the galera agent keeps the server's configuration, so that monitors and the arbitrator
@@ -66,7 +73,7 @@ func ConfigVariables() []string {
 		"datadir", "socket", "pid-file", "log-error", "bind-address", "skip-networking", "wsrep-on", "wsrep-node-name",
 		"wsrep-cluster-name", "wsrep-provider-options", "wsrep-sst-method", "wsrep-sst-donor", "wsrep-status-file",
 		"innodb-log-group-home-dir", "innodb-data-home-dir", "innodb-undo-directory", "aria-log-dir-path", "log-bin", "tmpdir",
-		"wsrep-sync-wait", "read-only", "event-scheduler",
+		"wsrep-sync-wait", "read-only", "event-scheduler", "wsrep-slave-threads", "wsrep-sst-receive-address",
 	}
 }
 
@@ -85,6 +92,8 @@ func ParseConfig(table string) (Config, error) {
 		User: values["unit_user"], Group: values["unit_group"],
 	}
 	c.SyncWait, _ = strconv.Atoi(values["wsrep_sync_wait"]) // the cache of an earlier release lacks it
+	c.Appliers, _ = strconv.Atoi(values["wsrep_slave_threads"])
+	c.SSTAddress = values["wsrep_sst_receive_address"]
 	c.IsReadOnly = !slices.Contains([]string{"", "FALSE", "OFF"}, values["read_only"])
 	c.HasScheduler = values["event_scheduler"] == "ON"
 	path := func(name string) string { return options.Path(values, name) }

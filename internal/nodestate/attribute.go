@@ -28,6 +28,9 @@ const (
 	Ignore = "ignore"
 	// Stopping: the process of the server still runs, although its demote or stop has returned.
 	Stopping = "stopping"
+	// ClosedPort is the port that keeps the server from joining, with the remedy, for people. The node sets it before a start,
+	// and a donor that has ended the state transfer sets it on its joiner, which then stops.
+	ClosedPort = "closed-port"
 )
 
 // The attributes with the fitness of a node. A good node has none.

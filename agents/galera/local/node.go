@@ -27,6 +27,10 @@ type Node struct {
 	Scheduler *resource.Scheduler
 	Data      *datadir.Reader
 	Health    *health.Publisher
+
+	// UnreachableDonors are the members that do not reach the ports of this node for a state transfer.
+	UnreachableDonors []string
+	applierError      int // for which parallel appliers have probably lost the vote; 0: they have not
 }
 
 // NewNode returns the node with the state that the previous action has saved.
@@ -52,6 +56,9 @@ const (
 	JoinerGracePeriod       = 10 * time.Second
 	SilentJoinerGracePeriod = 500 * time.Millisecond
 )
+
+// LongestJoinPause limits the pause after a join that the donor has ended. Each attempt can delay the writes for a moment.
+const LongestJoinPause = 2 * time.Minute
 
 // ErrUpgrade means that dpkg is installing the server's package. Its scripts stop mariadb.service
 // up to three times and change datadir (preinst and postinst of mariadb-server), so a server that

@@ -2,11 +2,9 @@ package local
 
 import (
 	"context"
-	"strconv"
 	"time"
 
 	"holdfast/agents/galera/local/system"
-	"holdfast/agents/galera/phase"
 	"holdfast/internal/fitness"
 	"holdfast/internal/mariadb"
 	"holdfast/ocf"
@@ -19,17 +17,15 @@ const (
 	leaveTimeout = 5 * time.Second
 	// turnQuietTime is how long a stuck server waits before pcs status shows why. Each new message costs a transition.
 	turnQuietTime = 20 * time.Second
-	// oneApplierTime is how long the servers use only one applier after a node was stuck. Deadlocks need several, and
-	// the statements that have caused one usually go on. One applier is slower, above all on a slow disk.
-	oneApplierTime = time.Hour
 )
 
 // Act carries out what a verdict requires of the server, whose status is st. It returns the message for pcs status, or
 // the error with which Pacemaker restarts the server.
 func (n *Node) Act(ctx context.Context, v fitness.Verdict, st mariadb.Status) (alarm string, err error) {
-	if err := n.limitAppliers(ctx, v.SeesStuckNode); err != nil {
-		n.Log.Warn("could not change the number of appliers; the next monitor tries again", "error", err)
+	if err := n.endBlockedTransfer(ctx, v, st); err != nil {
+		n.Log.Warn("could not check or end the state transfer of this donor; the next monitor tries again", "error", err)
 	}
+	n.LimitAppliers(ctx, st, v.SeesStuckNode)
 	if err := n.restartError(v); err != nil || v.Cause != fitness.Stuck {
 		return v.Alarm, err
 	}
@@ -116,37 +112,4 @@ func (n *Node) leave(ctx context.Context) bool {
 			return false
 		}
 	}
-}
-
-// limitAppliers lets the server use one applier until oneApplierTime after the last stuck node, and then as many as
-// before. It saves that number first, so that a later process restores it.
-func (n *Node) limitAppliers(ctx context.Context, seesStuckNode bool) error {
-	age := system.Elapsed(n.Clock, n.Saved.SawStuckNode)
-	if seesStuckNode && age < time.Minute || !seesStuckNode && (n.Saved.Appliers == "" || age < oneApplierTime) {
-		return nil
-	}
-	ctx, cancel := context.WithTimeout(ctx, system.AnswerTimeout)
-	defer cancel()
-	count, err := n.Appliers.Appliers(ctx)
-	if err != nil {
-		return err
-	}
-	if !seesStuckNode {
-		if usual, _ := strconv.Atoi(n.Saved.Appliers); count == 1 && usual > 1 { // otherwise an operator has changed it
-			if err := n.Appliers.SetAppliers(ctx, usual); err != nil {
-				return err
-			}
-		}
-		return n.Saved.Update(func(s *phase.State) { s.Appliers = "" })
-	}
-	if count > 1 {
-		n.Log.Warn("a node is stuck, so this server uses one applier for an hour", "wsrep_slave_threads", count)
-		if err := n.Saved.Update(func(s *phase.State) { s.Appliers = strconv.Itoa(count) }); err != nil {
-			return err
-		}
-		if err := n.Appliers.SetAppliers(ctx, 1); err != nil {
-			return err
-		}
-	}
-	return n.Saved.Update(func(s *phase.State) { s.SawStuckNode = n.Clock.Now() })
 }

@@ -2,6 +2,7 @@ package local
 
 import (
 	"context"
+	"fmt"
 	"time"
 
 	"holdfast/agents/galera/local/resource"
@@ -30,15 +31,15 @@ func (n *Node) RecordLostVote(ctx context.Context, st mariadb.Status) bool {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
 	records, err := n.CIB.Records(ctx)
-	if records.LostVote() != "" {
-		return true
-	}
-	if n.ServerLog.HasLoggedIOError(ctx) {
+	if records.LostVote() == "" && n.ServerLog.HasLoggedIOError(ctx) {
 		return false
+	}
+	if n.BlameAppliers(ctx); records.LostVote() != "" {
+		return true
 	}
 	n.Health.Show(ctx, fitness.Verdict{
 		Value:  fitness.Value{Level: fitness.Unfit, Cause: fitness.Inconsistent, Since: n.Clock.Now()},
-		Reason: "inconsistent: its data differed, and the other nodes outvoted it", MovesWriters: true, MovesReaders: true,
+		Reason: n.describeLostVote(), MovesWriters: true, MovesReaders: true,
 	})
 	if err == nil {
 		err = n.RecordInconsistent(ctx, records)
@@ -60,5 +61,12 @@ func (n *Node) RecordInconsistent(ctx context.Context, records resource.Records)
 
 // InconsistentError returns the error of a monitor that finds an outvoted server.
 func (n *Node) InconsistentError() error {
-	return ocf.Errorf(ocf.ErrGeneric, "%s is inconsistent: its data differed, and the other nodes outvoted it; it joins again with an SST", n.Name)
+	return ocf.Errorf(ocf.ErrGeneric, "%s is %s; it joins again with an SST", n.Name, n.describeLostVote())
+}
+
+func (n *Node) describeLostVote() string {
+	if n.applierError != 0 {
+		return fmt.Sprintf("outvoted after the error %d, probably of parallel appliers", n.applierError)
+	}
+	return "inconsistent: its data differed, and the other nodes outvoted it"
 }

@@ -74,10 +74,17 @@ type State struct {
 	Fitness           string    // the fitness.Memory of a member that is not calm
 	StoppingPID       string    // of a server that still ran when its demote or stop returned
 
-	// SawStuckNode is when this node or a peer was last stuck. Appliers is the usual wsrep_slave_threads while the server
-	// uses only one for that reason; otherwise "".
+	// SawStuckNode is when this node or a peer was last stuck. Appliers is the usual wsrep_slave_threads while the agent
+	// limits the server to one; otherwise "".
 	SawStuckNode time.Time
 	Appliers     string
+	// Servers is their number in Galera's view, and ServersChanged is when a monitor first saw it.
+	Servers        string
+	ServersChanged time.Time
+
+	// EndedJoins counts the joins in a row that a donor has ended. The server does not start before NextJoin.
+	EndedJoins string
+	NextJoin   time.Time
 
 	// AttributesChecked is when a monitor last found a healthy member, and the attributes of this node as
 	// they should be; zero: the next monitor must read them.
@@ -106,6 +113,8 @@ func (s *State) fields() []struct {
 		{"attributes-checked", nil, &s.AttributesChecked}, {"advice", &s.DegradedReason, nil},
 		{"join-queue", &s.JoinQueue, nil}, {"given-up", nil, &s.GivenUp}, {"fitness", &s.Fitness, nil}, {"stopping", &s.StoppingPID, nil},
 		{"fitness-sent", nil, &s.FitnessSent}, {"saw-stuck", nil, &s.SawStuckNode}, {"appliers", &s.Appliers, nil},
+		{"servers", &s.Servers, nil}, {"servers-changed", nil, &s.ServersChanged},
+		{"ended-joins", &s.EndedJoins, nil}, {"next-join", nil, &s.NextJoin},
 	}
 }
 
@@ -188,7 +197,7 @@ func (s State) enter(next Phase, now time.Time) State {
 	}
 	switch next {
 	case Member:
-		s.NonPrimaryPosition = ""
+		s.NonPrimaryPosition, s.EndedJoins, s.NextJoin = "", "", time.Time{}
 	case Failed, Joining:
 	case Waiting:
 		s.HungSince, s.GivenUp, s.Fitness = time.Time{}, time.Time{}, ""

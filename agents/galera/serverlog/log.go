@@ -52,6 +52,16 @@ func (l Log) HasLoggedLostVoteOnDDL(ctx context.Context) bool {
 	return l.hasLogged(ctx, hasLostVoteOnDDL)
 }
 
+// OrderErrorOfLostVote returns the error on which they voted, if a wrong order of write-sets can cause it; otherwise 0.
+func (l Log) OrderErrorOfLostVote(ctx context.Context) int {
+	for log := range l.logs(ctx, time.Unix(0, 0)) {
+		if code := orderErrorOfLostVote(sinceLastStart(log)); code != 0 {
+			return code
+		}
+	}
+	return 0
+}
+
 // hasLogged reports whether the last lines of the last server meet a condition, also after a reboot.
 func (l Log) hasLogged(ctx context.Context, condition func(log string) bool) bool {
 	for log := range l.logs(ctx, time.Unix(0, 0)) {

@@ -2,6 +2,7 @@ package serverlog
 
 import (
 	"regexp"
+	"strconv"
 	"strings"
 
 	"holdfast/internal/mariadb"
@@ -92,10 +93,29 @@ func hasIOError(log string) bool {
 // hasLostVoteOnDDL reports whether the last vote was lost for errors that rows cannot cause: a missing privilege, a time limit,
 // a temporary file, a table that the session has not locked, or its system_versioning_alter_history.
 func hasLostVoteOnDDL(log string) bool {
-	votes := regexp.MustCompile(`(?m)^[-\d :]+\[Note\] WSREP: Member .* initiates vote on [-0-9a-f]+:\d+,[0-9a-f]+: (.*)`)
-	all := votes.FindAllStringSubmatch(log, -1)
 	onlyOfDDL := regexp.MustCompile(`^( Error_code: (1044|1142|1143|1227|1370|1419|1698|1969|1878|1099|1100|1192|4119);)+$`)
-	return hasLostVote(log) && len(all) > 0 && onlyOfDDL.MatchString(all[len(all)-1][1])
+	return hasLostVote(log) && onlyOfDDL.MatchString(lastVote(log))
+}
+
+// lastVote returns the errors of the last vote. All members log them, also one that has applied the write-set without any.
+func lastVote(log string) string {
+	votes := regexp.MustCompile(`(?m)^[-\d :]+\[Note\] WSREP: Member .* initiates vote on [-0-9a-f]+:\d+,[0-9a-f]+: (.*)`)
+	if all := votes.FindAllStringSubmatch(log, -1); len(all) > 0 {
+		return all[len(all)-1][1]
+	}
+	return ""
+}
+
+// orderErrorOfLostVote returns the error of a lost vote if it is one of a foreign key or of a lock; otherwise 0. Galera does
+// not see each dependency through a foreign key, and then applies the write-sets in parallel. A missing or duplicate row
+// does not count, because different data are its usual cause. Nor does DDL, which no other applier runs beside.
+func orderErrorOfLostVote(log string) int {
+	found := regexp.MustCompile(`Error_code: (1451|1452|1216|1217|1761|1762|1205|1213);`).FindStringSubmatch(lastVote(log))
+	if found == nil || !hasLostVote(log) || regexp.MustCompile(`Slave SQL: Error '.*' on query\..*error code: `+found[1]).MatchString(log) {
+		return 0
+	}
+	code, _ := strconv.Atoi(found[1]) // it has only digits
+	return code
 }
 
 // hasLostVote reports whether a log has Galera's message of a lost vote, after a failed or a successful write

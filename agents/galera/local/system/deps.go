@@ -2,10 +2,12 @@ package system
 
 import (
 	"context"
+	"net/netip"
 	"time"
 
 	"holdfast/agents/galera/files"
 	"holdfast/agents/galera/service"
+	"holdfast/agents/galera/transfer"
 	"holdfast/agents/internal/admission"
 	"holdfast/agents/internal/arbitrator"
 	"holdfast/agents/internal/monitor"
@@ -14,6 +16,7 @@ import (
 	"holdfast/internal/fitness"
 	"holdfast/internal/mariadb"
 	"holdfast/internal/pacemaker"
+	"holdfast/internal/ports"
 	"holdfast/internal/wsrep"
 )
 
@@ -26,6 +29,7 @@ type Deps struct {
 	Database  Database
 	Appliers  Appliers
 	Cluster   Cluster
+	Network   Network
 	Files     Files
 	StateFile StateFile
 	Host      Host
@@ -114,6 +118,8 @@ type ServerLog interface {
 	HasLoggedLostVote(ctx context.Context) bool
 	// HasLoggedLostVoteOnDDL reports whether they did so for DDL, and not because its rows were different.
 	HasLoggedLostVoteOnDDL(ctx context.Context) bool
+	// OrderErrorOfLostVote returns the error on which they voted, if a wrong order of write-sets can cause it; otherwise 0.
+	OrderErrorOfLostVote(ctx context.Context) int
 	// HasLoggedIOError reports whether the server has logged that it could not apply a write-set because of its disk.
 	HasLoggedIOError(ctx context.Context) bool
 }
@@ -134,6 +140,14 @@ type Appliers interface {
 	SetAppliers(ctx context.Context, count int) error
 	// Leave lets the server leave the cluster in order, although its appliers hang.
 	Leave(ctx context.Context) error
+}
+
+// Network has the TCP connections between the nodes; see [transfer.Network].
+type Network interface {
+	TestOwn(ctx context.Context, node string, targets []ports.Target) []ports.Outcome
+	Connect(node string, targets []ports.Target) []ports.Outcome
+	Transfers(ctx context.Context, peers []ports.Target) ([]transfer.Connection, error)
+	End(peer netip.AddrPort) error
 }
 
 // Cluster is Pacemaker.
@@ -160,6 +174,9 @@ type Cluster interface {
 	// not for an empty Value.
 	SetPermanent(ctx context.Context, changes ...pacemaker.Change) error
 	DeletePermanent(ctx context.Context, node, name string) error
+	// Property returns a cluster property, or "". It runs no tool.
+	Property(ctx context.Context, name string) (string, error)
+	SetProperty(ctx context.Context, name, value string) error
 	// ClearFailure deletes the last failed action of a resource on a node from pcs status, and
 	// resets the failcount.
 	ClearFailure(ctx context.Context, node, resource string) error

@@ -73,6 +73,11 @@ func Join(ctx context.Context, n *local.Node, peer string, own datadir.Report, l
 		return false, makePromotable(ctx, n)
 	case errors.Is(err, errStillJoining):
 		return false, endActionWhileJoining(ctx, n, w.serverStatus)
+	case readClosedPort(ctx, n) != "":
+		if _, err := postponeJoin(ctx, n); err != nil {
+			n.Log.Warn("could not stop the server; the next monitor tries again", "error", err)
+		}
+		return false, nil
 	}
 	n.Log.Warn("the server could not join the cluster", "error", err)
 	if err := stopAndPublishPosition(ctx, n); err != nil {
@@ -122,6 +127,9 @@ func (w *startWatch) finishPromotion(ctx context.Context, err error) error {
 	case errors.Is(err, errStillJoining):
 		w.Log.Warn("state transfer still running; the promotion is retried when the server is synced", "state", w.serverStatus)
 		return endActionWhileJoining(ctx, w.Node, w.serverStatus)
+	case err != nil && !w.newCluster && readClosedPort(ctx, w.Node) != "":
+		_, err := postponeJoin(ctx, w.Node)
+		return err
 	case err != nil:
 		return err
 	}
@@ -187,7 +195,7 @@ func endActionWhileJoining(ctx context.Context, n *local.Node, status string) er
 
 // joinOptions returns the options with which the server joins the cluster.
 func joinOptions(ctx context.Context, n *local.Node, records resource.Records, own datadir.Report) service.StartOptions {
-	return service.StartOptions{Position: own.StartPosition, Donors: preferredDonors(ctx, n, records), OneApplier: n.Saved.Appliers != ""}
+	return service.StartOptions{Position: own.StartPosition, Donors: preferredDonors(ctx, n, records)}
 }
 
 // preferredDonors returns the peers that can send a state transfer without delaying the writes of
@@ -209,6 +217,21 @@ func preferredDonors(ctx context.Context, n *local.Node, records resource.Record
 		n.Log.Warn("could not read the state of the other nodes from Pacemaker; the donor may be the node with the floating IP", "error", err)
 		return nil
 	}
+	donors := chooseDonors(n, s, records)
+	if len(n.UnreachableDonors) == 0 {
+		return donors
+	}
+	isUseless := func(node string) bool {
+		return node == n.Name || !s.IsPrimary(node) || slices.Contains(n.UnreachableDonors, node)
+	}
+	if donors = slices.DeleteFunc(donors, isUseless); len(donors) > 0 {
+		return donors
+	}
+	return slices.DeleteFunc(slices.Clone(s.Listed), isUseless)
+}
+
+// chooseDonors is preferredDonors if all ports are open.
+func chooseDonors(n *local.Node, s *resource.Status, records resource.Records) []string {
 	// An SST copies the differences of its donor.
 	equal := slices.DeleteFunc(s.FitPeers(), func(node string) bool { return s.Attribute(node, nodestate.Differs) != "" })
 	switch {

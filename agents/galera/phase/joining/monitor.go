@@ -31,6 +31,10 @@ func Monitor(ctx context.Context, n *local.Node) (local.Result, error) {
 	if err != nil {
 		return r, err
 	}
+	if !n.Request.Probe() && readClosedPort(ctx, n) != "" && !n.CIB.Own().HasScore(n.CIB.Cached()) {
+		r.Reason, err = postponeJoin(ctx, n)
+		return r, err
+	}
 	if unit.IsDown() {
 		return r, addLoggedCause(ctx, n, errors.New("mariadb.service ended while joining the cluster"))
 	}
@@ -63,6 +67,7 @@ func Monitor(ctx context.Context, n *local.Node) (local.Result, error) {
 		alarm, err := n.Act(ctx, v, st)
 		return local.Result{Reason: alarm, IsPending: v.IsPending}, err
 	}
+	n.LimitAppliers(ctx, st, false)
 	r.Reason, err = checkProgress(ctx, n, s, unit, st)
 	return r, err
 }

@@ -13,6 +13,7 @@ import (
 	"holdfast/internal/bootstrap"
 	"holdfast/internal/fitness"
 	"holdfast/internal/mariadb"
+	"holdfast/internal/nodestate"
 	"holdfast/ocf"
 )
 
@@ -101,8 +102,8 @@ func (w *startWatch) isDeadlineNear(ctx context.Context) bool {
 }
 
 // check logs and publishes the progress of the server. status describes what the server is doing;
-// "" if this is unknown. check returns an error if the action must end its wait: errStillJoining
-// or errClusterStopped. It reads the state of the peers only every peerCheckInterval, because this
+// "" if this is unknown. check returns an error if the action must end its wait: errStillJoining,
+// errClosedPort or errClusterStopped. It reads the state of the peers only every peerCheckInterval, because this
 // costs a process.
 func (w *startWatch) check(ctx context.Context, status string) error {
 	if status != "" && status != w.serverStatus {
@@ -125,6 +126,9 @@ func (w *startWatch) check(ctx context.Context, status string) error {
 	if err != nil {
 		w.Log.Warn("could not read the state of the other nodes from Pacemaker; the server continues to join the cluster", "error", err)
 		return nil
+	}
+	if s.Value(w.Name, nodestate.ClosedPort) != "" {
+		return errClosedPort
 	}
 	if s.HasPromotedPeer() {
 		w.checksWithoutPeer = 0
@@ -161,8 +165,11 @@ func (w *startWatch) start(ctx context.Context, own datadir.Report, options serv
 	if err := w.Server.Prepare(ctx, w.ServerOptions()); err != nil {
 		return err
 	}
+	var err error
+	if options.OneApplier, err = w.StartsWithOneApplier(ctx); err != nil {
+		w.Log.Warn("could not read whether the server must use one applier; the first monitor corrects that", "error", err)
+	}
 	if options.Closure = w.Host.Closure(ctx); options.Closure != nil {
-		var err error
 		if options.Own, err = w.Server.Config(ctx, w.ServerOptions()); err != nil {
 			return err
 		}
@@ -179,11 +186,11 @@ func (w *startWatch) start(ctx context.Context, own datadir.Report, options serv
 		return fmt.Errorf("rename gvwstate.dat: %w", err)
 	}
 	w.Log.Info("starting mariadb.service", "new_cluster", options.NewCluster, "start_position", options.Position, "preferred_donors", options.Donors)
-	err := w.Server.Start(ctx, w.ServerOptions(), options, w.check)
+	err = w.Server.Start(ctx, w.ServerOptions(), options, w.check)
 	switch {
 	case err == nil:
 		return w.awaitSynced(ctx)
-	case errors.Is(err, errClusterStopped), errors.Is(err, errStillJoining):
+	case errors.Is(err, errClusterStopped), errors.Is(err, errStillJoining), errors.Is(err, errClosedPort):
 		return err
 	}
 	return addLoggedCause(ctx, w.Node, err)

@@ -99,6 +99,7 @@ func recordMissedVote(ctx context.Context, n *local.Node, records resource.Recor
 	if err != nil || !datadir.IsDenied(state, found) || !n.ServerLog.HasLoggedLostVote(ctx) || n.ServerLog.HasLoggedIOError(ctx) {
 		return records, err
 	}
+	n.BlameAppliers(ctx)
 	n.Log.Warn(n.InconsistentError().Error())
 	if err := n.RecordInconsistent(ctx, records); err != nil {
 		return records, err

@@ -42,6 +42,11 @@ func Promote(ctx context.Context, n *local.Node) (Next, error) {
 	if reason := n.Host.BadLink(); reason != "" && next.Step == Join {
 		return Next{Step: Postpone, Reason: reason}, nil
 	}
+	if next.Step == Join {
+		if next, err = admitJoin(ctx, n, next); err == nil && next.Step == Wait {
+			next.Step = Postpone
+		}
+	}
 	if next.Step != Bootstrap {
 		return next, err
 	}

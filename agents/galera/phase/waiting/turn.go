@@ -30,6 +30,9 @@ func joinInTurn(ctx context.Context, n *local.Node, next Next) (Next, error) {
 	if isFree, reason := findDonor(s, n.Saved.Age()); !isFree {
 		return Next{Reason: reason}, nil
 	}
+	if next, err = admitJoin(ctx, n, next); next.Step != Join {
+		return next, err
+	}
 	n.Health.ClearReason(ctx)
 	n.Health.ShowJoining(ctx, "joining: the server starts") // at once, so that other waiting nodes see it
 	return next, nil

@@ -74,7 +74,11 @@ func Start(ctx context.Context, n *local.Node) (Next, error) {
 			break
 		}
 	}
-	return check(ctx, n)
+	next, err := check(ctx, n)
+	if next.Step == Join {
+		return admitJoin(ctx, n, next)
+	}
+	return next, err
 }
 
 // Monitor is each later check. It returns Wait, Adopt, or Join; the latter only when it is the turn of this node.
@@ -93,6 +97,9 @@ func Monitor(ctx context.Context, n *local.Node) (Next, error) {
 		return next, err
 	}
 	if !n.PromotesAllInstances() {
+		if next, err = admitJoin(ctx, n, next); next.Step != Join {
+			return next, err
+		}
 		reason, err := RequestPromotion(ctx, n, next.Peer, next.Own)
 		return Next{Reason: reason}, err
 	}
