@@ -145,7 +145,8 @@ that file.
 
 On a node, it checks the packages, the addresses, the option files, pcsd on all
 nodes, large packets and packet loss on the link to each of them, the fence
-devices, the encryption, the clock and the security updates.
+devices, the encryption, the clock and the security updates. In a running
+cluster, it tests the ports of Corosync, pcsd and the servers between all nodes.
 
 In a running cluster, it also finds what pcs status does not show: a floating IP
 that waits or has no server, a missing vote, an account for state transfers or

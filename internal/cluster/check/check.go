@@ -206,6 +206,7 @@ func clusterParts() []part {
 		{"tables", (*checker).checkTables}, {"events", (*checker).checkEvents}, {"tls", (*checker).checkClientTLS}, {"gcache", (*checker).checkCaches},
 		{"memory", (*checker).checkSizes}, {"logs", (*checker).checkBinaryLogs}, {"zones", (*checker).checkTimeZones},
 		{"backup", (*checker).checkBackups}, {"metrics", (*checker).checkMetrics}, {"ids", (*checker).checkIDs},
+		{"ports", (*checker).checkPorts},
 	}
 }
 

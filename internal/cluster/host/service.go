@@ -39,6 +39,7 @@ func (m Machine) Serve(ctx context.Context, log io.Writer) {
 			})
 		},
 		func() { m.followCIB(ctx, log) },
+		func() { m.servePorts(ctx, log) },
 		func() {
 			var saved time.Time
 			var isPending bool

@@ -70,6 +70,7 @@ type Report struct {
 	Options      map[string]string `json:"options,omitempty"`
 	Events       *Events           `json:"events,omitempty"`
 	LacksMetrics bool              `json:"no_metrics,omitempty"`
+	DownLinks    []CorosyncLink    `json:"down_links,omitempty"`
 
 	Equality  *equality.Pulse     `json:"equality,omitempty"` // only in a pulse
 	Alter     *schemachange.Pulse `json:"alter,omitempty"`    // the same
@@ -146,6 +147,7 @@ func (o *Observation) Report(q Question) Report {
 			r.Settings = s.Shared()
 		}
 		r.Options, r.Events, r.LacksMetrics = o.sharedOptions(), o.events(), !o.Exists(MetricsFile)
+		r.DownLinks = o.downLinks()
 	}
 	return r
 }

@@ -10,6 +10,7 @@ import (
 
 	"holdfast/internal/gtid"
 	"holdfast/internal/link"
+	"holdfast/internal/ports"
 )
 
 // Source gives access to a machine, and changes nothing on it. Its methods can be called concurrently.
@@ -32,6 +33,8 @@ type Source interface {
 	Connect(address string, port, size int) (string, error)
 	// TestLink tests the link to an address with small packets, and with the largest that TCP uses.
 	TestLink(address string) (q link.Quality, size int, err error)
+	// TestPorts lets each node connect to the targets on the other nodes.
+	TestPorts(targets []ports.Target) ports.Result
 	// FindTransaction returns the last transaction with a seqno in the binary logs, up to the given one; zero if there is none.
 	FindTransaction(logs LogFiles, seqno int64) (gtid.Position, error)
 	// SampleTables returns a checksum of the first rows of some tables, by their quoted names, and whether more tables follow.

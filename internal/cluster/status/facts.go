@@ -55,6 +55,7 @@ func (r Reading) addFacts(f *verdict.Facts) {
 	c, writer := r.Cluster, r.floatingIPForWriting()
 	names := slices.Sorted(slices.Values(c.NodeNames()))
 	f.HasDC, f.IsQuorate, f.IsFencingEnabled, f.Problems = c.HasDC, c.Quorate, c.IsFencingEnabled(), slices.Clone(r.Problems)
+	f.Problems = append(f.Problems, agentWarnings(c, names)...)
 	f.IsUnmanaged, f.Backup = c.IsUnmanaged(writer) || c.IsUnmanaged(state.Galera), state.NewestBackup(r.Reports, names)
 	for _, id := range []string{writer, state.Galera, c.Resource(state.Galera).Parent} {
 		if id != "" && strings.EqualFold(c.SettingsOf(id)["target-role"], "Stopped") {

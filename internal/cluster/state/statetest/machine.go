@@ -36,6 +36,7 @@ type Machine struct {
 	Peers             map[string]*state.Report
 	IPs               []netip.Addr // of this node; nil lets Pacemaker decide, as for an older release
 	HasSilentCorosync bool
+	ClosedPorts       []string                // each as "FROM TO PORT"
 	Links             map[string]link.Quality // by address; the default is good
 	// Sample answers the questions about the first rows, for each node; nil: there is no table.
 	Sample func(node string, q state.Question) *state.Samples
