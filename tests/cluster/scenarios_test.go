@@ -27,7 +27,7 @@ func testScenarios(t *testing.T, f *fixture) {
 		{"forced stop of a server", testForcedStop},
 		{"shutdown of a server with mariadb-admin", testManualShutdown},
 		{"shutdown of an unmanaged server", testUnmanagedServer},
-		{"clients write while the donor waits for the joiner", testWaitingDonor},
+		{"clients write while a closed port keeps a node out", testNodeBehindClosedPort},
 		{"a joiner is killed during its SST", testKilledJoiner},
 		{"an SST takes longer than the promotion may", testLongStateTransfer},
 		{"accounts are created while a node joins with SST", testAccountsDuringSST},
@@ -162,9 +162,9 @@ func testUnmanagedServer(t *testing.T, f *fixture) {
 	f.checkNoFailedActions(t)
 }
 
-// testWaitingDonor drops the packets with which a donor connects to a joiner for an IST. The donor
-// commits nothing meanwhile, so it must not be the node with the floating IP.
-func testWaitingDonor(t *testing.T, f *fixture) {
+// testNodeBehindClosedPort drops the packets with which a donor connects to a joiner for an IST. A donor
+// would commit nothing meanwhile, so the join must wait.
+func testNodeBehindClosedPort(t *testing.T, f *fixture) {
 	holder := f.waitHealthy(t, "db1").Running("vip")[0]
 	joiner := otherNode(holder)
 	f.putInStandby(t, joiner)
@@ -172,9 +172,7 @@ func testWaitingDonor(t *testing.T, f *fixture) {
 		nft add chain inet ist input "{ type filter hook input priority 0; }"
 		nft add rule inet ist input tcp dport 4568 drop`, "nft delete table inet ist")
 	f.run(t, holder, "pcs", "node", "unstandby", joiner)
-	if donor := f.waitDonor(t, joiner); donor == holder {
-		t.Fatalf("the donor is %s, which has the floating IP", donor)
-	}
+	f.waitStatusText(t, "TCP port 4568 of "+joiner+" is closed")
 	f.runSQL(t, holder, "CREATE TABLE app.waiting (id INT PRIMARY KEY); INSERT INTO app.waiting VALUES (1); DROP TABLE app.waiting")
 	f.undoChanges(t, joiner)
 	f.waitHealthy(t, holder)
