@@ -29,7 +29,7 @@ var layers = [][]string{
 		"internal/backupstatus", "internal/eventstate", "internal/ddl", "internal/equality", "internal/definition", "internal/schemachange",
 		"internal/writerport"},
 	{"internal/pacemaker", "internal/mariadb", "internal/binlog", "internal/rowsum", "internal/ping", "internal/qb", "internal/corosync",
-		"internal/vote", "agents/internal"},
+		"internal/vote", "internal/ports", "agents/internal"},
 }
 
 // programs lists the packages of each program. A program may import the layers, and no other program.

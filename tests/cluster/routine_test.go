@@ -66,6 +66,7 @@ func routineCases() []routineCase {
 		fitnessCases(),
 		slowCases(),
 		stuckCases(),
+		joinCases(),
 		linkCases(),
 		pauseCases(),
 		stallRecordCases(),
