@@ -28,8 +28,10 @@ const (
 	group ask.Group = "holdfast-ports"
 	// dialTimeout lets the kernel repeat one lost packet, which it does after a second.
 	dialTimeout = 1300 * time.Millisecond
-	// testTime limits a test. No node connects after it, because the port may belong to a server again.
+	// testTime limits the connections of a test. No node connects after it, because the port may belong to a server again.
 	testTime = 4 * time.Second
+	// prepareTime limits the wait for the listeners. Each node first reads the state of its server.
+	prepareTime = 10 * time.Second
 )
 
 // Target is a port of a node.
@@ -82,6 +84,8 @@ func overCorosync(except string) asker {
 }
 
 func (a asker) collect(ctx context.Context, q question) Result {
+	ctx, cancel := context.WithDeadline(ctx, q.Until)
+	defer cancel()
 	text, _ := json.Marshal(q) // it has only plain values
 	var all Result
 	for _, answer := range a(ctx, string(text)) {
@@ -99,13 +103,11 @@ func TestAll(ctx context.Context, targets []Target) Result {
 }
 
 func (a asker) testAll(ctx context.Context, targets []Target) Result {
-	id, until := rand.Text(), time.Now().Add(testTime)
-	ctx, cancel := context.WithDeadline(ctx, until)
-	defer cancel()
-	r := a.collect(ctx, question{Test: id, Until: until, Listen: targets})
+	id := rand.Text()
+	r := a.collect(ctx, question{Test: id, Until: time.Now().Add(prepareTime), Listen: targets})
 	targets = slices.DeleteFunc(slices.Clone(targets), func(t Target) bool { return t.IsForTransfer() && !slices.Contains(r.Listening, t) })
-	r.Outcomes = a.collect(ctx, question{Test: id, Until: until, Connect: targets}).Outcomes
-	a.collect(ctx, question{Test: id, Until: until, Release: true})
+	r.Outcomes = a.collect(ctx, question{Test: id, Until: time.Now().Add(testTime), Connect: targets}).Outcomes
+	a.collect(ctx, question{Test: id, Until: time.Now().Add(testTime), Release: true})
 	return r
 }
 
@@ -122,7 +124,5 @@ func (a asker) testOwn(ctx context.Context, targets []Target) []Outcome {
 			q.Connect = append(q.Connect, t)
 		}
 	}
-	ctx, cancel := context.WithDeadline(ctx, q.Until)
-	defer cancel()
 	return a.collect(ctx, q).Outcomes
 }

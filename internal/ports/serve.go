@@ -53,7 +53,7 @@ func (r *Responder) listen(q question) (result Result) {
 		r.listeners = map[int]net.Listener{}
 	}
 	r.tests = append(r.tests, q.Test)
-	time.AfterFunc(testTime+time.Second, func() { r.release(q.Test) }) // the asker may be killed
+	time.AfterFunc(prepareTime+testTime+time.Second, func() { r.release(q.Test) }) // the asker may be killed
 	for _, t := range own {
 		if r.listeners[t.Port] == nil {
 			listener, err := listen(t.Port)

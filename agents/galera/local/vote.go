@@ -28,13 +28,16 @@ func (n *Node) RecordLostVote(ctx context.Context, st mariadb.Status) bool {
 	if st.State != mariadb.StateInconsistent || cause == fitness.DiskFull || cause == fitness.DiskStalled {
 		return false
 	}
-	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
+	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
 	records, err := n.CIB.Records(ctx)
 	if records.LostVote() == "" && n.ServerLog.HasLoggedIOError(ctx) {
 		return false
 	}
-	if n.BlameAppliers(ctx); records.LostVote() != "" {
+	if records.LostVote() == "" || n.Request.Action == "monitor" { // a stop needs no message, and must not wait for the log
+		n.BlameAppliers(ctx)
+	}
+	if records.LostVote() != "" {
 		return true
 	}
 	n.Health.Show(ctx, fitness.Verdict{
