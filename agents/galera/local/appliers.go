@@ -70,7 +70,7 @@ func (n *Node) limitAppliers(ctx context.Context, st mariadb.Status, seesStuckNo
 	}
 	isStuckOver := n.Saved.Appliers != "" && age >= oneApplierTime
 	isDue := !n.Health.HasHealthyAttributes() || system.Elapsed(n.Clock, n.Saved.ServersChanged) < voteNewsTime
-	if !isDue || st.Committed == "" {
+	if !isDue || st.ClusterStatus == "" { // the latter: the server does not answer
 		return nil
 	}
 	switch isRequired, err := n.isOneApplierRequired(ctx); {
