@@ -98,7 +98,7 @@ func TestHealthyNode(t *testing.T) {
 	}
 	const want = "settings packages address interface cluster server node network fencing encryption secrets clock updates " +
 		"service takeover votes transfer fencing settings nodes agents writes data rows disk gtids tables events tls gcache memory " +
-		"logs zones backup metrics ids"
+		"logs zones backup metrics ids ports"
 	if got := strings.Join(slices.Compact(subjects), " "); got != want {
 		t.Errorf("checked %s\nwant %s", got, want)
 	}
