@@ -69,6 +69,7 @@ func routineCases() []routineCase {
 		fitnessCases(),
 		slowCases(),
 		stuckCases(),
+		joinCases(),
 		linkCases(),
 		pauseCases(),
 		stallRecordCases(),

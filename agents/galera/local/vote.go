@@ -2,6 +2,7 @@ package local
 
 import (
 	"context"
+	"fmt"
 	"time"
 
 	"holdfast/agents/galera/local/resource"
@@ -27,18 +28,21 @@ func (n *Node) RecordLostVote(ctx context.Context, st mariadb.Status) bool {
 	if st.State != mariadb.StateInconsistent || cause == fitness.DiskFull || cause == fitness.DiskStalled {
 		return false
 	}
-	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
+	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
 	records, err := n.CIB.Records(ctx)
+	if records.LostVote() == "" && n.ServerLog.HasLoggedIOError(ctx) {
+		return false
+	}
+	if records.LostVote() == "" || n.Request.Action == "monitor" { // a stop needs no message, and must not wait for the log
+		n.BlameAppliers(ctx)
+	}
 	if records.LostVote() != "" {
 		return true
 	}
-	if n.ServerLog.HasLoggedIOError(ctx) {
-		return false
-	}
 	n.Health.Show(ctx, fitness.Verdict{
 		Value:  fitness.Value{Level: fitness.Unfit, Cause: fitness.Inconsistent, Since: n.Clock.Now()},
-		Reason: "inconsistent: its data differed, and the other nodes outvoted it", MovesWriters: true, MovesReaders: true,
+		Reason: n.describeLostVote(), MovesWriters: true, MovesReaders: true,
 	})
 	if err == nil {
 		err = n.RecordInconsistent(ctx, records)
@@ -60,5 +64,12 @@ func (n *Node) RecordInconsistent(ctx context.Context, records resource.Records)
 
 // InconsistentError returns the error of a monitor that finds an outvoted server.
 func (n *Node) InconsistentError() error {
-	return ocf.Errorf(ocf.ErrGeneric, "%s is inconsistent: its data differed, and the other nodes outvoted it; it joins again with an SST", n.Name)
+	return ocf.Errorf(ocf.ErrGeneric, "%s is %s; it joins again with an SST", n.Name, n.describeLostVote())
+}
+
+func (n *Node) describeLostVote() string {
+	if n.applierError != 0 {
+		return fmt.Sprintf("outvoted after the error %d, probably of parallel appliers", n.applierError)
+	}
+	return "inconsistent: its data differed, and the other nodes outvoted it"
 }
