@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"os/signal"
 	"syscall"
@@ -81,6 +82,7 @@ func (a *action) define(c *cobra.Command, do func(ctx context.Context, args []st
 }
 
 func (a *action) readSettings() (err error) {
+	a.task.SettingsFile = a.path
 	a.task.Settings, err = a.runner.ReadSettings(a.path)
 	for _, warning := range a.task.Warnings {
 		a.runner.Warn(warning)
@@ -172,6 +174,34 @@ func backUpCommand() *cobra.Command {
 			machine.Ask(string(state.StartBackup)) // setup reads the result from the next reports
 		}
 		return err
+	}}
+}
+
+// sendCommand defines the step of migrate that brings the sealed files on its standard input to some nodes.
+func sendCommand() *cobra.Command {
+	c := &cobra.Command{Use: change.SendCommand + " NODE...", Hidden: true, Args: cobra.MinimumNArgs(1)}
+	c.RunE = func(c *cobra.Command, nodes []string) error {
+		machine, err := host.Local()
+		if err != nil {
+			return err
+		}
+		sealed, err := io.ReadAll(c.InOrStdin())
+		if err != nil {
+			return err
+		}
+		return machine.Send(c.Context(), c.ErrOrStderr(), nodes, string(sealed))
+	}
+	return c
+}
+
+// receiveCommand defines the command of holdfast-receive.service.
+func receiveCommand() *cobra.Command {
+	return &cobra.Command{Use: change.ReceiveCommand, Hidden: true, RunE: func(c *cobra.Command, _ []string) error {
+		machine, err := host.Local()
+		if err != nil {
+			return err
+		}
+		return machine.Receive(c.Context(), c.ErrOrStderr())
 	}}
 }
 

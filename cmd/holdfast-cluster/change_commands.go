@@ -49,15 +49,21 @@ func migrateCommand() *cobra.Command {
 		Use:   "migrate [OPTION...]",
 		Short: "bring a running cluster to its settings; run it on one node",
 		Long: `Brings all nodes of a running cluster to the settings, while clients go on. Run
-it on one node after an upgrade of Holdfast, or after a change of the settings.
-Until then, check fails and status warns.
+it on the node where you have edited /etc/holdfast/cluster.conf or the options
+of MariaDB in /etc/holdfast/server.cnf, or on any node after an upgrade of
+Holdfast. Until then, check fails and status warns.
 
-It changes nothing unless all nodes serve, and have this release and the same
-settings. It also stops at what could lock applications out: a table that is
-not replicated, or a fence device that a node cannot use.
+It changes nothing unless all nodes serve, have this release, and find that the
+edit suits their server, memory and disk. It also stops at another edit on
+another node, and at what could lock applications out: a table that is not
+replicated, or a fence device that a node cannot use.
 
-Then it prepares every node, sets wsrep_mode on all servers together, and
-restarts one server after another if its options require that. At last it
+Then it copies the edit to the other nodes, first to one without the floating
+IP. If the running servers can set all edited options, they do, and it ends.
+
+Otherwise it prepares every node, and restarts one server after another if its
+options require that. If a server does not start, its old files return, and the
+command fails with the reason. At last it sets wsrep_mode on all servers, and
 configures Pacemaker and Corosync, the early takeover before longer timeouts.
 Clients must connect again when the floating IP moves or gets new parameters.
 
@@ -66,6 +72,8 @@ repeat it. It does not change the encryption; encrypt --all does.`,
 		Example: "  holdfast-cluster migrate --dry-run",
 	}
 	c.Flags().BoolVar(&a.task.AllowReadOnly, "allow-read-only", false, "A server is read-only on purpose, so the next node may have its turn.")
+	c.Flags().BoolVar(&a.task.Force, "force", false,
+		"Give all nodes the settings and the options of this node, also if they have edits of their own.")
 	return a.define(c, func(ctx context.Context, _ []string) error {
 		if a.path != config.File && !a.task.DryRun {
 			return cli.Usagef("every node reads %s, and not --settings %s; omit the option, or add --dry-run", config.File, a.path)

@@ -50,7 +50,7 @@ func newCommand() *cobra.Command {
 		followCommand(), switchCommand(), convertCommand(), alterCommand(), compareCommand(), repairCommand(),
 		migrateCommand(), upgradeCommand(), restartCommand(), encryptCommand(), rekeyCommand(), renewCommand(), authorityCommand(), abortCommand(),
 		addCommand(), replaceCommand(), removeCommand(), serveCommand(), storeCommand(), backUpCommand(), workCommand(),
-		openPortCommand(),
+		openPortCommand(), sendCommand(), receiveCommand(),
 	)
 	return root
 }

@@ -46,21 +46,30 @@ func Read(r io.Reader) (string, error) {
 	return string(text), err
 }
 
-// Parse parses the text of a file.
-func (d Dialect) Parse(text string) (File, error) {
+// Lines returns the lines of a file as an editor has saved it, in UTF-8.
+func Lines(text string) ([]string, error) {
 	if len(text) > MaxSize {
-		return File{}, errors.New("the file has more than 1 MB; check that it is the settings file")
+		return nil, errors.New("the file has more than 1 MB; check that it is the settings file")
 	}
 	text, _, err := transform.String(encoding.BOMOverride(transform.Nop), text)
 	if err != nil || strings.ContainsRune(text, 0) {
-		return File{}, errors.New("the file is not plain text; save it as UTF-8")
+		return nil, errors.New("the file is not plain text; save it as UTF-8")
 	}
 	if !strings.Contains(text, "\n") {
 		text = strings.ReplaceAll(text, "\r", "\n")
 	}
+	return strings.Split(text, "\n"), nil
+}
+
+// Parse parses the text of a file.
+func (d Dialect) Parse(text string) (File, error) {
+	lines, err := Lines(text)
+	if err != nil {
+		return File{}, err
+	}
 	var f File
 	first := map[string]int{}
-	for i, line := range strings.Split(text, "\n") {
+	for i, line := range lines {
 		if line = strings.TrimLeftFunc(line, unicode.IsSpace); line == "" || line[0] == '#' {
 			continue
 		}

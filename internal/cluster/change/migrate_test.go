@@ -57,13 +57,13 @@ func TestMigrate(t *testing.T) {
 	if got := w.pending("db2"); !strings.Contains(got, "Corosync's token") || !strings.Contains(got, "wsrep_mode of db1 db2 db3") || !strings.HasSuffix(got, "run: holdfast-cluster migrate") {
 		t.Errorf("pending: %s", got)
 	}
-	dry := w.do("db2", "migrate --dry-run").succeeds().runs("wsrep_notify_cmd", "SET GLOBAL wsrep_mode", "pcs node standby db2", "early_takeover=true", "cib-push", "totem token=1000")
+	dry := w.do("db2", "migrate --dry-run").succeeds().runs("pcs node standby db2", "wsrep_notify_cmd", "SET GLOBAL wsrep_mode", "early_takeover=true", "cib-push", "totem token=1000")
 	dry.expect(dry.hasChanged && len(w.log) == 0, "a change that is only printed")
 	w.do("db2", "migrate").succeeds()
 	w.expectMigrated("5", "true", "500", "1000", plan.Mode)
 	w.expectEvents("start", "db2 db3 db1")
-	if log := strings.Join(w.log, "\n"); strings.LastIndex(log, "wsrep_mode") > strings.Index(log, "standby") {
-		t.Errorf("a server was restarted before all had the mode:\n%s", log)
+	if log := strings.Join(w.log, "\n"); strings.Index(log, "wsrep_mode") < strings.LastIndex(log, "start") {
+		t.Errorf("a server got the mode while another one could return to its old files:\n%s", log)
 	}
 	w.do("db3", "migrate --dry-run").changesNothing()
 	w.do("db3", "migrate").changesNothing().prints("nothing to do")

@@ -70,7 +70,9 @@ func (n nodeChange) join(o *state.Observation) step.Plan {
 				// First the resource: Pacemaker would start a server on the new node that the other servers do not expect.
 				n.configure(),
 				n.addMember(node.Links[:min(links, len(node.Links))]), // setup adds a link that is only in NODES
+				n.sendOptions(),
 				n.awaitReady(n.promoteLimit(), n.Names(n.lost...)),
+				n.restartForOptions(),
 				n.endOwnTurn(), step.Summarize(n.subject+" is a node of the cluster"), n.advise())
 		}))
 }

@@ -1,7 +1,9 @@
 package change
 
 import (
+	"cmp"
 	"strings"
+	"time"
 
 	"holdfast/internal/cluster/config"
 	"holdfast/internal/cluster/plan"
@@ -20,22 +22,56 @@ func (t Task) Prepare() step.Plan {
 			return step.Sequence(
 				refuse(o.Corosync().Foreign(t.Name)),
 				step.If(!t.addsNoDefaults || !o.Corosync().IsCluster(), requireRoomForLogs(o)),
+				step.If(!t.hasTrial, t.requireWorkingOptions(o)),
 				t.prepareBackups(),
 				// pcs refuses to create a cluster on such a node.
 				step.If(o.Corosync().IsDefault(), step.Change("Debian's default one-node cluster removed", "pcs", "cluster", "destroy", "--force")))
 		}),
 		disableServerUnit(),
 		t.prepareSecrets(),
+		step.Decide(t.prepareSharedOptions),
 		step.Decide(func(o *state.Observation) step.Plan {
-			return t.writeOptionFile(plan.EncryptionStep(t.Settings, o), false)
+			return step.If(!t.awaitsTrial(o), t.writeOptionFile(plan.EncryptionStep(t.Settings, o), false))
 		}),
-		applyIDs(),
+		t.applyIDs(),
 		step.Decide(func(o *state.Observation) step.Plan {
 			pcsd := o.Unit("pcsd.service")
 			return step.Sequence(
 				each(plan.HiddenOptions(o), func(message string) step.Plan { return step.Sayf("%s", message) }),
 				step.If(!pcsd.IsEnabled() || !pcsd.IsActive(), step.Change("pcsd enabled and started", "systemctl", "enable", "--now", "pcsd.service")))
 		}))
+}
+
+func (t Task) awaitsTrial(o *state.Observation) bool {
+	return t.hasTrial && plan.NeedsRestart(o.Read(state.OptionFile), t.preparedFile(o))
+}
+
+func (t Task) readSettings(o *state.Observation) string {
+	return o.Read(cmp.Or(t.SettingsFile, config.File))
+}
+
+// requireWorkingOptions ends the action if the server could not start with the files that Prepare writes.
+func (t Task) requireWorkingOptions(o *state.Observation) step.Plan {
+	if o.Corosync().IsCluster() {
+		// With addsNoDefaults, the judged file could be another one than is written.
+		return step.If(!t.addsNoDefaults || t.CacheSize != "", refuse(plan.Obstacle(t.Settings, o, o.SharedOptions())))
+	}
+	shared, err := config.ParseServerFile(o.Read(config.ServerFile))
+	if err != nil {
+		return step.One(step.Step{Err: err})
+	}
+	return refuse(plan.Obstacle(t.Settings, o, shared))
+}
+
+// prepareSharedOptions installs server.cnf on a machine that is no node yet; on a node, only migrate does. It also makes the first
+// record, from which migrate finds the later edits.
+func (t Task) prepareSharedOptions(o *state.Observation) step.Plan {
+	version, _ := o.Version(t.readSettings(o)) // requireWorkingOptions has the error
+	if !o.Corosync().IsCluster() {
+		return step.Sequence(writeShared(o, version.Options, time.Time{}), t.unlessDry(writePrivate(o, state.RecordFile, version)))
+	}
+	version.Options, version.ServerFile = o.SharedOptions(), o.SharedOptions().String()
+	return step.If(!t.DryRun && !o.Exists(state.RecordFile), writePrivate(o, state.RecordFile, version))
 }
 
 // requireRoomForLogs ends an action that would turn the binary logs on without room for them.

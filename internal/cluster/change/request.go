@@ -179,7 +179,8 @@ func (f follower) next(o *state.Observation) step.Plan {
 			news, f.hasChanged = append(news, step.One(step.Step{IsChange: true})), true
 		}
 		f.printed[node], f.isDone[node] = p.Count, f.isDone[node] || p.Outcome == nodestate.Done || r.ID == f.id && r.Nodes[node] == nodestate.Done
-		failures = append(failures, step.If(r.ID == f.id, f.failure(c, node, p)))
+		failures = append(failures, step.If(p.IsUndone && r.Nodes[node] != nodestate.Pending, f.undone(c, node, p)),
+			step.If(r.ID == f.id, f.failure(c, node, p)))
 	}
 	end := step.Summarize("every node has finished holdfast-cluster " + f.Action)
 	switch unfinished := where(f.Names(), func(node string) bool { return !f.isDone[node] }); {
@@ -201,6 +202,13 @@ func (f follower) next(o *state.Observation) step.Plan {
 		end = step.Failf("holdfast-cluster %s was aborted before %s had finished, unless you have finished it there without --all", f.Action, list(unfinished))
 	}
 	return step.Sequence(step.Sequence(news...), step.Sequence(failures...), end)
+}
+
+// undone ends the command after a node has returned to its old files.
+func (f follower) undone(c state.Cluster, node string, p state.Progress) step.Plan {
+	return step.Sequence(step.If(c.Request().ID == f.id, closeUndone(c, node)), f.undoEdit,
+		step.Failf("%s has failed on %s: %s. Correct the files on %s, and repeat this command",
+			f.Action, node, strings.TrimRight(p.Error, ".\n"), f.Node))
 }
 
 // failure ends the command if the worker of a node has failed.
@@ -245,12 +253,14 @@ func (t Task) Worker() step.Plan {
 // Conclude stores the outcome of the action in a request for it, also if an operator has run it on this node. The last
 // node deletes the request.
 func (t Task) Conclude(outcome nodestate.Outcome) step.Plan {
-	return t.unlessDry(retry(turnLimit, "the request to change", t.ifAnswered(func(_ *state.Observation, c state.Cluster) step.Plan {
+	return t.unlessDry(retry(turnLimit, "the request to change", t.ifAnswered(func(o *state.Observation, c state.Cluster) step.Plan {
 		switch r := c.Request(); {
 		case r.Action != t.Action || t.Request != "" && t.Request != r.ID || r.Nodes[t.Node] == "":
 			return nil
 		case r.Nodes[t.Node] != outcome && r.Nodes[t.Node] != nodestate.Done: // an operator may have finished after a worker's failure
 			return step.Sequence(modify(nodestate.OutcomePair(r.ID, t.Node, outcome)), step.Wait("Pacemaker stores the result"))
+		case outcome == nodestate.Failed && o.Progress().IsUndone:
+			return closeUndone(c, t.Node)
 		default:
 			return step.If(!r.IsOpen(), closeRequest(c.CIB))
 		}

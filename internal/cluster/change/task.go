@@ -25,7 +25,12 @@ type Task struct {
 	Request string // the ID of the request for which the action runs; "" if an operator has started it
 	Work    string // a private directory, which is deleted afterwards
 
-	addsNoDefaults bool // see [plan.WithoutNewDefaults]
+	SettingsFile string // the path; "" is [config.File]
+
+	addsNoDefaults bool      // see [plan.WithoutNewDefaults]
+	hasTrial       bool      // Prepare leaves an option file that needs a restart to [Task.restartOnTrial]
+	undoEdit       step.Plan // follows a request that a node has rolled back
+	hasLiveOptions bool      // a dry run has shown how the running server gets the shared options
 }
 
 // Options are the options of the command line.

@@ -51,6 +51,12 @@ func (m *machine) execute(c state.Command) state.Result {
 		m.apt(line)
 	case strings.HasPrefix(last, "--execute=DELIMITER") && m.isPromoted():
 		m.hasProxyObjects = true
+	case line == "mariadb" && strings.Contains(c.Stdin, "SET GLOBAL `"):
+		return m.setVariables(c.Stdin)
+	case program == "holdfast-cluster" && args[1] == SendCommand:
+		m.sendFiles(args[2:], c.Stdin)
+	case strings.HasPrefix(line, "crm_resource --cleanup"):
+		m.node(last).failures = 0
 	case program == "mariadb" || program == "runuser":
 		if mode, found := strings.CutPrefix(last, "--execute=SET GLOBAL wsrep_mode="); found {
 			m.server.mode = strings.Trim(mode, "'")

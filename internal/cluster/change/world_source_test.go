@@ -147,6 +147,7 @@ func (m *machine) Run(c state.Command) state.Result {
 		out = m.showUnit(c.Args[3])
 	case has("systemctl show"): // the server has no arguments
 	case has("nproc"), has("--output=size"): // the server gets the smallest sizes
+	case has("my_print_defaults") && has("--defaults-file=") && !has(state.OptionFile):
 	case has("my_print_defaults") && has("--mysqld"): // the plans read no other options in this way
 		for _, option := range state.Submatches(`^((?:wsrep_)?auto_increment.*)`, m.Read(state.OptionFile)) {
 			out += "--" + strings.ReplaceAll(option, " ", "") + "\n"
@@ -160,6 +161,11 @@ func (m *machine) Run(c state.Command) state.Result {
 		return m.query(line)
 	case has("mariadbd --version"):
 		out = m.version()
+	case has("--defaults-file=/dev/stdin"):
+		return evaluate(c.Stdin)
+	case program == "journalctl":
+		out = reasonIf(m.failures > 0, "2027-01-05 12:00:00 0 [ERROR] Illegal or unknown default time zone\n"+
+			"mariadb.service: Failed with result 'exit-code'.\n")
 	case has("--verbose --help"):
 		out = "Variables\n-----\ndatadir " + datadir + "/\nport 3306\n"
 	case line == "dpkg --audit":
@@ -217,6 +223,8 @@ func (m *machine) query(statement string) state.Result {
 		return failure("ERROR 2002 (HY000): Can't connect")
 	case strings.Contains(statement, commitmark.InstalledQuery):
 		return state.Result{Stdout: cmp.Or(reasonIf(m.hasProxyObjects, "1\n"), "0\n")}
+	case strings.Contains(statement, state.VariablesQuery):
+		return m.listVariables()
 	case strings.Contains(statement, "Show_create_routine_priv"):
 		return state.Result{Stdout: cmp.Or(reasonIf(m.hasOldTables, "0\n"), "1\n")}
 	case strings.Contains(statement, state.ReplicaQuery):
@@ -281,7 +289,7 @@ func (w *world) cib() string {
 }
 
 func (m *machine) status() string {
-	var nodes, resources, attributes string
+	var nodes, resources, attributes, failures string
 	add := func(id, role, node string) {
 		resources += fmt.Sprintf(`<resource id="%s" role="%s" active="true"><node name="%s"/></resource>`, id, role, node)
 	}
@@ -293,6 +301,7 @@ func (m *machine) status() string {
 		} else if n.isOnline() && strings.HasSuffix(n.units[state.MariaDB].State, "activating") {
 			add(state.Galera, "Unpromoted", name)
 		}
+		failures += reasonIf(n.failures > 0, `<failure op_key="galera_promote_0" node="`+name+`"/>`)
 		transient := map[string]string{}
 		if maps.Copy(transient, n.transient); n.isPromoted() && n.server.hasNotify {
 			transient["holdfast-member"], transient["vip-takeover"] = name, reasonIf(m.constraints["vip-on-successor"], "1")
@@ -309,8 +318,8 @@ func (m *machine) status() string {
 	if m.node(m.vip).isPromoted() {
 		add(state.VIP, "Started", m.vip)
 	}
-	return fmt.Sprintf(`<pacemaker-result><summary><current_dc present="true" with_quorum="%t"/></summary><nodes>%s</nodes><resources>%s</resources><node_attributes>%s</node_attributes></pacemaker-result>`,
-		2*m.votes() > len(m.members), nodes, resources, attributes)
+	return fmt.Sprintf(`<pacemaker-result><summary><current_dc present="true" with_quorum="%t"/></summary><nodes>%s</nodes><resources>%s</resources><node_attributes>%s</node_attributes><failures>%s</failures></pacemaker-result>`,
+		2*m.votes() > len(m.members), nodes, resources, attributes, failures)
 }
 
 var certificates sync.Map

@@ -68,6 +68,7 @@ type machine struct {
 	answers   map[string]state.Result // replace the commands that contain the key
 	booted    time.Time
 	server    server
+	failures  int // of the start of the server, as Pacemaker counts them
 
 	silence                                                int // the number of observations without an answer of Pacemaker
 	isOff, isUnclean, isCutOff, isBroken, isAuthenticated  bool
@@ -83,6 +84,7 @@ type server struct {
 	mode                              string
 	ids                               state.IDs
 	isReadOnly, isDesynced, hasNotify bool
+	variables                         map[string]string
 	cacheMegabytes                    int
 	rate                              int64 // bytes per second
 }
@@ -282,7 +284,7 @@ func (w *world) tick() (hasActed bool) {
 			continue
 		}
 		unit := m.units[state.MariaDB]
-		isWanted := m.isOnline() && !m.isInStandby() && !m.isBroken && w.resources[state.Galera] != nil
+		isWanted := m.isOnline() && !m.isInStandby() && !m.isBroken && m.failures < 3 && w.resources[state.Galera] != nil
 		switch {
 		case unit.State == "deactivating":
 			m.setState(state.MariaDB, "inactive")
@@ -323,6 +325,12 @@ func (m *machine) startServer() {
 	m.server.mode = strings.Join(state.Submatches(`^wsrep_mode *= (.*)`, m.Read(state.OptionFile)), "")
 	m.server.hasNotify = strings.Contains(m.Read(state.OptionFile), "\nwsrep_notify_cmd")
 	m.reloadCertificate()
+	if m.server.variables = variablesOf(m.Read(state.SharedOptionFile) + m.Read(localFile)); m.server.variables["default_time_zone"] == noZone {
+		m.setState(state.MariaDB, "failed")
+		m.failures++
+		m.record("exit")
+		return
+	}
 	m.record("start")
 	if m.isHalfInstalled {
 		m.t.Errorf("the server of %s starts while its packages are incomplete", m.name)

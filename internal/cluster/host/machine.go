@@ -185,9 +185,9 @@ func (m Machine) Ask(question string) [][]byte {
 	asking.Lock()
 	defer asking.Unlock()
 	timeout := askTimeout
-	if state.Question(question).IsSlow() {
+	if q, _ := state.Question(question).Split(); q.IsSlow() {
 		timeout += state.ListTime
-	} else if state.Question(question).IsFenceTest() {
+	} else if q.IsFenceTest() {
 		timeout += state.FenceTimeout
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)

@@ -8,8 +8,10 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"time"
 
+	"holdfast/internal/account"
 	"holdfast/internal/atomicfile"
 	"holdfast/internal/cluster/state"
 	"holdfast/internal/cluster/step"
@@ -181,7 +183,15 @@ func write(w step.Write) error {
 	if w.IsPrivate {
 		mode = 0o600
 	}
-	err := atomicfile.Replace(w.Path, []byte(w.Text), mode, nil)
+	var owner *syscall.Stat_t
+	if w.Group != "" {
+		id, err := account.GroupID(w.Group)
+		if err != nil {
+			return err
+		}
+		mode, owner = 0o640, &syscall.Stat_t{Gid: uint32(id)}
+	}
+	err := atomicfile.Replace(w.Path, []byte(w.Text), mode, owner)
 	if err != nil {
 		return fmt.Errorf("could not write %s, and did not change it; solve the problem, and repeat this command: %w", w.Path, err)
 	}

@@ -30,6 +30,7 @@ func (m Machine) Serve(ctx context.Context, log io.Writer) {
 						return converter.Answer(ctx, question)
 					}
 					m.storeFenceSecrets(ctx, log, state.Question(question).StoreTargets())
+					m.startReceiver(log, state.Question(question))
 					if state.Question(question) == state.StartBackup {
 						m.runAsService(ctx, log, change.StartBackupUnit())
 					}

@@ -13,7 +13,45 @@ import (
 
 // Conflict returns why the settings cannot be applied as they are, with the remedy, or "".
 func Conflict(s config.Settings, o *state.Observation) string {
-	return cmp.Or(s.PauseConflict(Links(s, o.Corosync())), WrongPrefix(s, o), unwrittenValue(s, o.SavedCIB()))
+	return cmp.Or(s.PauseConflict(Links(s, o.Corosync())), WrongPrefix(s, o), unusableAddress(s), shortPromotion(s),
+		unwrittenValue(s, o.SavedCIB()))
+}
+
+// unusableAddress returns a message for a floating IP that no client can connect to, or "".
+func unusableAddress(s config.Settings) string {
+	if !s.HasFloatingIP() {
+		return ""
+	}
+	for i, text := range append([]string{s.Address}, s.Readers...) {
+		address, err := netip.ParseAddr(text)
+		if err != nil { // it has a leading zero, which has a warning of its own
+			continue
+		}
+		network, kind := netip.PrefixFrom(address, s.Prefix).Masked(), ""
+		switch hasEnds := s.Prefix < address.BitLen()-1; { // RFC 3021
+		case !address.IsGlobalUnicast() && !address.IsLinkLocalUnicast():
+			kind = "no address of a machine"
+		case hasEnds && address == network.Addr():
+			kind = "the address of the network " + network.String()
+		case hasEnds && address.Is4() && !network.Contains(address.Next()):
+			kind = "the broadcast address of " + network.String()
+		default:
+			continue
+		}
+		return fmt.Sprintf("%s has %s, which is %s; set an unused IP address in the network of the clients",
+			[]string{"ADDRESS", "READERS"}[min(i, 1)], text, kind)
+	}
+	return ""
+}
+
+// shortPromotion returns a message if Pacemaker would end each bootstrap, or "".
+func shortPromotion(s config.Settings) string {
+	const least = 60
+	if s.PromoteTimeout >= least {
+		return ""
+	}
+	return fmt.Sprintf("with PROMOTE_TIMEOUT=%d, no server has the time to start the cluster; set %d or more (seconds), or delete the line",
+		s.PromoteTimeout, least)
 }
 
 // WrongPrefix returns a message if the settings give no prefix length, and the default is not that of the network; or "".

@@ -30,6 +30,14 @@ func withIDs(template string, s config.Settings, o *state.Observation) string {
 	return strings.NewReplacer("@ID_STEP@", strconv.Itoa(len(s.Nodes)), "@ID_OFFSET@", strconv.Itoa(offset)).Replace(template)
 }
 
+// PlannedIDs is [RunningIDs] for a node whose own option file is not written yet.
+func PlannedIDs(s config.Settings, o *state.Observation, present state.IDs) state.IDs {
+	if HasOperatorIDs(o) || slices.ContainsFunc([]string{state.IDControl, state.IDStep, state.IDOffset}, o.IsSetLater) {
+		return present
+	}
+	return state.IDs{Step: len(s.Nodes), Offset: slices.Index(s.Names(), o.Node) + 1}
+}
+
 // RunningIDs returns the IDs that a running server needs instead of its present ones: those of the own option file, unless
 // another file decides.
 func RunningIDs(o *state.Observation, present state.IDs) state.IDs {

@@ -32,6 +32,9 @@ func Pending(s config.Settings, o *state.Observation, c state.Cluster) string {
 	for _, d := range slices.Sorted(maps.Keys(nodes)) {
 		subjects = append(subjects, d+" of "+strings.Join(nodes[d], " "))
 	}
+	if files := differentFiles(reports, reports[o.Node]); len(files) > 0 {
+		return fmt.Sprintf("the nodes differ in %s; on the node whose files you have edited, run: holdfast-cluster migrate", strings.Join(files, ", and in "))
+	}
 	if len(subjects) == 0 {
 		return ""
 	}
@@ -41,7 +44,7 @@ func Pending(s config.Settings, o *state.Observation, c state.Cluster) string {
 
 // IsSetUp reports whether all that [Pending] can name is in the options of the servers, which setup does not change.
 func IsSetUp(s config.Settings, o *state.Observation, c state.Cluster) bool {
-	return OlderNodes(s, o.Reports(state.Health)) == "" && len(clusterDifferences(s, o, c)) == 0
+	return OlderNodes(s, o.Reports(state.Health)) == "" && !HasClusterDifferences(s, o, c)
 }
 
 // OlderNodes returns a message if some of the nodes have packages from before migrate, or from before a setting that is in
@@ -59,7 +62,13 @@ func OlderNodes(s config.Settings, reports map[string]state.Report) string {
 
 // Report returns the report of this node for the others, with its differences from its own settings.
 func Report(o *state.Observation, q state.Question) state.Report {
+	var judgement *state.Judgement
+	q, sealed := q.Split()
+	if sealed != "" && len(q.Recipients()) == 0 {
+		o, judgement = assume(o, q, sealed)
+	}
 	r := o.Report(q)
+	r.Judgement = judgement
 	if q == state.Health || q == state.Configuration {
 		if s, err := o.Settings(); err == nil {
 			r.Differences = nodeDifferences(s, o)
@@ -86,7 +95,21 @@ func clusterDifferences(s config.Settings, o *state.Observation, c state.Cluster
 	return slices.Compact(subjects)
 }
 
+// HasClusterDifferences reports whether Pacemaker or Corosync differs from the settings.
+func HasClusterDifferences(s config.Settings, o *state.Observation, c state.Cluster) bool {
+	return len(clusterDifferences(s, o, c)) > 0
+}
+
 func nodeDifferences(s config.Settings, o *state.Observation) []string {
+	subjects := settingDifferences(s, o)
+	// Another user than root may be unable to read the files.
+	if wanted, err := config.ParseServerFile(o.Read(config.ServerFile)); o.IsRoot && (err != nil || len(wanted.Changed(o.SharedOptions())) > 0) {
+		subjects = append(subjects, "the options in server.cnf")
+	}
+	return subjects
+}
+
+func settingDifferences(s config.Settings, o *state.Observation) []string {
 	if !s.HasNode(o.Node) {
 		return nil
 	}

@@ -3,10 +3,12 @@ package state
 import (
 	"errors"
 	"path"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
 
+	"holdfast/internal/cluster/config"
 	"holdfast/internal/mariadb/options"
 )
 
@@ -127,11 +129,11 @@ func (o *Observation) OptionFiles() []string {
 	})
 }
 
-// FileWith returns the last file, except for [OptionFile], that sets an option.
+// FileWith returns the last file, except for [OptionFile], that sets an option. For [SharedOptionFile], it returns its source.
 func (o *Observation) FileWith(name string) string {
 	for _, p := range slices.Backward(o.OptionFiles()) {
 		if p != OptionFile && options.IsSetIn(o.Read(p), strings.TrimPrefix(name, "sst.")) {
-			return p
+			return strings.Replace(p, SharedOptionFile, config.ServerFile, 1)
 		}
 	}
 	return "another option file"
@@ -139,6 +141,15 @@ func (o *Observation) FileWith(name string) string {
 
 // IsSetLater reports whether a file that the server reads after [OptionFile] sets an option.
 func (o *Observation) IsSetLater(name string) bool { return o.laterOptions().Has(name) }
+
+// HasLaterOptions reports whether the server may read a file after [SharedOptionFile]. One that includes it can go on after that.
+func (o *Observation) HasLaterOptions() bool {
+	return slices.ContainsFunc(o.OptionFiles(), func(p string) bool {
+		return path.Dir(p) == path.Dir(SharedOptionFile) && p > SharedOptionFile || lineAfterInclude.MatchString(o.Read(p))
+	})
+}
+
+var lineAfterInclude = regexp.MustCompile(`(?ms)^!include.*^\s*\w`)
 
 // IsStartedBefore reports whether the server runs, and began its start before a time. It reads its files when its start
 // begins, which can take long.
@@ -150,8 +161,9 @@ func (o *Observation) IsStartedBefore(t time.Time) bool {
 // ChangedOptionFile returns an option file that was changed or deleted after the start of the server, or its directory; or "".
 func (o *Observation) ChangedOptionFile() string {
 	for _, p := range o.OptionFiles() {
-		// The own file keeps its mtime if the server need not read it again.
-		if f := o.Stat(p); o.IsStartedBefore(f.Changed) && (p != OptionFile || o.IsStartedBefore(f.Modified)) {
+		// The own files keep their mtime if the server need not read them again.
+		isOwn := p == OptionFile || p == SharedOptionFile
+		if f := o.Stat(p); o.IsStartedBefore(f.Changed) && (!isOwn || o.IsStartedBefore(f.Modified)) {
 			return p
 		}
 	}

@@ -66,6 +66,10 @@ type Report struct {
 	IsHalfInstalled  bool                 `json:"half_installed,omitempty"`
 	Differences      []string             `json:"differences,omitempty"` // from its settings; only in the answer to another node
 
+	OptionsDigest string     `json:"options_digest,omitempty"` // of server.cnf
+	Judgement     *Judgement `json:"judgement,omitempty"`      // only in the answer to another node
+	Receipt       *Receipt   `json:"receipt,omitempty"`
+
 	Settings     map[string]string `json:"settings,omitempty"`
 	Options      map[string]string `json:"options,omitempty"`
 	Events       *Events           `json:"events,omitempty"`
@@ -90,6 +94,7 @@ type Progress struct {
 	Count      int               `json:"count"`    // of all messages
 	Messages   []string          `json:"messages"` // the last ones
 	Error      string            `json:"error,omitempty"`
+	IsUndone   bool              `json:"undone,omitempty"` // after the failure, the server runs with its old files again
 }
 
 // Events are the scheduled events of a server.
@@ -110,6 +115,10 @@ func (o *Observation) Progress() Progress {
 	var p Progress
 	_ = json.Unmarshal([]byte(o.Read(ProgressFile)), &p) // there is none before the first request after a boot
 	p.IsRunning = p.Outcome == nodestate.Pending && !o.Unit(Worker).IsDown()
+	if p.Outcome == nodestate.Failed {
+		trial := o.Trial()
+		p.IsUndone = trial.IsUndone && trial.Request == p.Request
+	}
 	return p
 }
 
@@ -128,6 +137,8 @@ func (o *Observation) Report(q Question) Report {
 		r.ClientTLS = o.clientTLS()
 	} else if q == BackupProgress {
 		r.BackupRun = o.backupRun()
+	} else if q == Receipts {
+		r.Receipt = o.receipt()
 	} else if q.isAboutFencing() {
 		r.Fencing = o.fenceReport(o.NodeSettings(), q)
 	}
@@ -141,10 +152,10 @@ func (o *Observation) Report(q Question) Report {
 		func() { r.IsHalfInstalled = o.SavedCIB().Turn().Node == o.Node && o.IsHalfInstalled() },
 		func() { r.SetServer(o.Server()) },
 		func() { o.addQuickFacts(&r) })
+	if s, err := o.Settings(); err == nil {
+		r.Settings, r.OptionsDigest = s.Shared(), o.optionsDigest()
+	}
 	if q == Configuration {
-		if s, err := o.Settings(); err == nil {
-			r.Settings = s.Shared()
-		}
 		r.Options, r.Events, r.LacksMetrics = o.sharedOptions(), o.events(), !o.Exists(MetricsFile)
 	}
 	return r

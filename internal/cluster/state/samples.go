@@ -28,7 +28,9 @@ func TableSamples(page int) Question { return Question(fmt.Sprintf(tablesQuestio
 func ColumnSamples(table string) Question { return Question(columnsQuestion + table) }
 
 // IsSlow reports whether a node can need [ListTime] for its answer.
-func (q Question) IsSlow() bool { return q == Replicas || strings.HasPrefix(string(q), "sample ") }
+func (q Question) IsSlow() bool {
+	return q == Replicas || q == Judging || strings.HasPrefix(string(q), "sample ")
+}
 
 // samples returns nil for another question.
 func (o *Observation) samples(q Question) *Samples {

@@ -36,6 +36,7 @@ type Step struct {
 type Write struct {
 	Path, Text string
 	IsPrivate  bool      // only its owner may read it, and no message shows it
+	Group      string    // that may also read a private file
 	Modified   time.Time // zero is now
 }
 
