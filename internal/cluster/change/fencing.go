@@ -11,9 +11,9 @@ import (
 	"holdfast/internal/cluster/step"
 )
 
-// No secret of a fence device is sent to another node. Each node copies the secrets from its own settings into files,
-// which the CIB names. The files that Pacemaker uses change only after every node has proven that its secrets work, so a
-// wrong settings file cannot break the fencing.
+// A secret of a fence device reaches another node only in a sealed proposal (distribute.go). Each node copies the secrets from
+// its own settings into files, which the CIB names. The files that Pacemaker uses change only after every node has proven that
+// its secrets work, so a wrong settings file cannot break the fencing.
 
 // StoreCommand is the hidden command that sends [state.FenceStore] to the other nodes.
 const StoreCommand = "store-fence-secrets"
