@@ -62,6 +62,7 @@ func routineCases() []routineCase {
 		tableCases(),
 		schemaCases(),
 		idCases(),
+		optionCases(),
 		equalCases(),
 		fitnessCases(),
 		slowCases(),

@@ -51,6 +51,9 @@ func (c *checker) checkOptionFiles() {
 	c.checkUnsafeOptions(variables)
 	c.checkModeOption()
 	c.wrong(plan.HiddenOptions(c.o)...)
+	for _, message := range plan.OverriddenOptions(c.o, c.o.SharedOptions()) {
+		c.warnf("%s", message)
+	}
 	c.wrong(plan.LacksRoomForLogs(c.o))
 	c.checkOverriddenOptions()
 	c.otherwise("the option files of the server are suitable for the cluster")
