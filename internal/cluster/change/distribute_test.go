@@ -99,7 +99,7 @@ func TestLaterFileHasTheValueOfItsNode(t *testing.T) {
 func TestEditsThatNeedARestart(t *testing.T) {
 	t.Parallel()
 	w := newSharingCluster(t)
-	w.node("db2").write(config.File, w.settingsText+"MEMORY=8G\n")
+	w.node("db2").write(config.File, w.settingsText+"ALERT_COMMAND=/bin/true\n")
 	w.node("db3").editSettings("GCACHE_SIZE=512M\n")
 	w.node("db3").write(config.ServerFile, "back_log=77\n")
 	w.after("pcs node unstandby", func(p *process) {
@@ -110,10 +110,9 @@ func TestEditsThatNeedARestart(t *testing.T) {
 	w.do("db3", "migrate").succeeds().prints("db1: " + config.File + " and " + config.ServerFile + " copied from db3")
 	w.expectEvents("start", "db2 db3 db1")
 	w.expectVariable("back_log", "77 77 77")
-	if text := w.node("db2").Read(config.File); !strings.HasSuffix(text, "MEMORY=8G\nGCACHE_SIZE=512M\n") {
+	if text := w.node("db2").Read(config.File); !strings.HasSuffix(text, "ALERT_COMMAND=/bin/true\nGCACHE_SIZE=512M\n") {
 		t.Errorf("db2 has\n%s", text)
 	}
-	w.node("db2").write(config.File, w.settingsText)
 	w.expectNothingPending()
 
 	w.log = nil

@@ -38,6 +38,7 @@ func WithoutSecrets(message string, all config.ServerOptions) string {
 type Assignment struct {
 	Name, Value string
 	kind        string // the type of the variable
+	isUnset     bool   // no option gives it a value; some variables refuse an empty text
 }
 
 func (a Assignment) String() string {
@@ -64,10 +65,18 @@ func SetStatement(all []Assignment) string {
 		value := sqltext.QuoteText(a.Value)
 		if _, err := strconv.ParseFloat(a.Value, 64); err == nil && a.isNumber() {
 			value = a.Value
+		} else if a.isUnset {
+			value = "DEFAULT"
 		}
 		parts = append(parts, "GLOBAL "+sqltext.QuoteName(a.Name)+" = "+value)
 	}
 	return "SET NAMES utf8mb4; SET SESSION sql_mode = ''; SET " + strings.Join(parts, ", ") + ";\n"
+}
+
+// isSettable reports whether SET GLOBAL has the effect of an option. The server lists some more variables as dynamic.
+func isSettable(name string, v state.Variable) bool {
+	isOffForGood := name == "max_user_connections" && v.Value == "0"
+	return v.IsDynamic && !isOffForGood && name != "tcp_nodelay" && !strings.HasPrefix(name, "innodb_monitor_")
 }
 
 // isMisreported reports whether mariadbd --help can print another value than the server gets at its start.
@@ -111,11 +120,11 @@ func Assignments(o *state.Observation, wanted config.ServerOptions, also []strin
 		v := running[name]
 		lacksFlag := v.Type == "FLAGSET" && !hasFlags(value, slices.Concat(wanted.Of(option), o.SharedOptions().Of(option)))
 		switch {
-		case isListed && v.IsDynamic && !hasEscape && !lacksFlag && !isMisreported(name, len(wanted.Of(option)) > 0):
+		case isListed && isSettable(name, v) && !hasEscape && !lacksFlag && !isMisreported(name, len(wanted.Of(option)) > 0):
 			if v.Type == "BOOLEAN" {
 				value = cmp.Or(map[string]string{"TRUE": "ON", "FALSE": "OFF"}[value], value)
 			}
-			all = append(all, Assignment{name, value, v.Type})
+			all = append(all, Assignment{name, value, v.Type, value == "" && v.Type == "VARCHAR" && len(wanted.Of(option)) == 0})
 		case slices.Contains(changed, option):
 			return nil, false
 		}
