@@ -73,7 +73,7 @@ func (t Task) distribute(c state.Cluster, p state.Proposal, all judgements) step
 		undo := t.undo(p, reached)
 		plans = append(plans,
 			t.send(p, nodes, func(node, reason string) step.Plan {
-				return step.Sequence(undo, step.Failf("%s could not apply the change, so the nodes have their old files and options again: %s. "+
+				return step.Sequence(undo, step.Failf("%s could not apply the change, so the old files and options are back: %s. "+
 					"Correct the files on %s, and repeat this command", node, reason, t.Node))
 			}),
 			each(nodes, func(node string) step.Plan { return t.describeReceipt(node, all[node]) }))
@@ -83,9 +83,10 @@ func (t Task) distribute(c state.Cluster, p state.Proposal, all judgements) step
 
 func (t Task) describeReceipt(node string, j *state.Judgement) step.Plan {
 	prefix := reasonIf(t.DryRun, "# ") + node + ": "
+	report := func(text string) step.Plan { return step.One(step.Step{IsChange: true, Message: prefix + text}) }
 	return step.Sequence(
-		step.If(len(j.Files) > 0, step.One(step.Step{IsChange: true, Message: prefix + strings.Join(j.Files, " and ") + " copied from " + t.Node})),
-		step.If(len(j.Live) > 0, step.One(step.Step{IsChange: true, Message: prefix + "SET GLOBAL " + strings.Join(j.Live, ", ")})))
+		step.If(len(j.Files) > 0, report(strings.Join(j.Files, " and ")+" copied from "+t.Node)),
+		step.If(len(j.Live) > 0, report("SET GLOBAL "+strings.Join(j.Live, ", "))))
 }
 
 // undo gives some nodes their old files again. The edit stays in the files of this node, so that the operator can correct it.
@@ -167,7 +168,8 @@ func applyOptions(o *state.Observation, p state.Proposal) step.Plan {
 			}
 		}
 		// The server need not read the file, so it is older than each start, unless a restart is due for another reason.
-		return writeShared(o, p.New.Options, cmp.Or(o.Stat(state.SharedOptionFile).Modified, o.Unit(state.MariaDB).Started.Add(-time.Second)))
+		modified := cmp.Or(o.Stat(state.SharedOptionFile).Modified, o.Unit(state.MariaDB).Started.Add(-time.Second))
+		return writeShared(o, p.New.Options, modified)
 	}))
 }
 
@@ -175,7 +177,8 @@ func applyOptions(o *state.Observation, p state.Proposal) step.Plan {
 func writeShared(o *state.Observation, all config.ServerOptions, modified time.Time) step.Plan {
 	write := sharedWrite(plan.SharedFile(all))
 	write.Modified = modified
-	return step.If(!slices.Equal(all, o.SharedOptions()), step.One(step.Step{Write: &write, IsChange: true, Message: write.Path + " written"}))
+	return step.If(!slices.Equal(all, o.SharedOptions()),
+		step.One(step.Step{Write: &write, IsChange: true, Message: write.Path + " written"}))
 }
 
 func sharedWrite(text string) step.Write {

@@ -130,7 +130,8 @@ func (t Task) migrateNode() step.Plan {
 		t.withPresentMode().Prepare(), t.finishStage(1),
 		t.restartOnTrial(), t.unlessDry(t.applyIDs()), t.finishStage(2),
 		step.Decide(t.writeMode), t.applyMode(), t.finishStage(3),
-		t.awaitReady(t.promoteLimit(), []string{t.Node}), t.unlessDry(t.applyMode()), // a server that was starting may have read the old file
+		t.awaitReady(t.promoteLimit(), []string{t.Node}),
+		t.unlessDry(t.applyMode()), // a server that was starting may have read the old file
 		t.finishStage(4),
 		step.If(t.Node == t.Names()[0] || t.DryRun, t.configureCluster()))
 }

@@ -40,7 +40,8 @@ func wantedOptions(o *state.Observation) config.ServerOptions {
 }
 
 func (t Task) needsNewFiles(o *state.Observation) bool {
-	return plan.NeedsRestart(o.Read(state.OptionFile), t.preparedFile(o)) || !t.hasLiveOptions && len(wantedOptions(o).Changed(o.SharedOptions())) > 0
+	return plan.NeedsRestart(o.Read(state.OptionFile), t.preparedFile(o)) ||
+		!t.hasLiveOptions && len(wantedOptions(o).Changed(o.SharedOptions())) > 0
 }
 
 // beginTrial saves the old files, and writes the new ones. The server is stopped.
@@ -97,7 +98,8 @@ func (t Task) rollBack(trial state.Trial) step.Plan {
 	// After three failures, or one in a start, Pacemaker would wait for two minutes. The agent may be in another attempt with the
 	// new files, so the failures are deleted again at the end.
 	forgetFailures := t.decide(func(_ *state.Observation, c state.Cluster) step.Plan {
-		return step.If(c.LastFailure(state.Galera, t.Node) != "", step.Try("crm_resource", "--cleanup", "--resource", state.Galera, "--node", t.Node))
+		return step.If(c.LastFailure(state.Galera, t.Node) != "",
+			step.Try("crm_resource", "--cleanup", "--resource", state.Galera, "--node", t.Node))
 	})
 	ready := t.awaitReady(t.promoteLimit(), []string{t.Node})
 	return step.Sequence(

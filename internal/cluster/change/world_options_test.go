@@ -20,7 +20,9 @@ var (
 )
 
 func variablesOf(files string) map[string]string {
-	variables := map[string]string{"datadir": datadir + "/", "long_query_time": "10", "slow_query_log_file": "slow", "innodb_io_capacity": "200"}
+	variables := map[string]string{
+		"datadir": datadir + "/", "long_query_time": "10", "slow_query_log_file": "slow", "innodb_io_capacity": "200",
+	}
 	for _, m := range optionInFile.FindAllStringSubmatch(files, -1) {
 		variables[m[1]] = m[2]
 	}
@@ -32,7 +34,8 @@ func evaluate(files string) state.Result {
 	r := state.Result{Stdout: "Variables\n-----\n"}
 	for name, value := range variablesOf(files) {
 		r.Stdout += name + " " + value + "\n"
-		r.Stderr += reasonIf(strings.HasPrefix(name, "typo"), "2027-01-05  9:00:00 0 [ERROR] mariadbd: unknown variable '"+name+"="+value+"'\n")
+		r.Stderr += reasonIf(strings.HasPrefix(name, "typo"),
+			"2027-01-05  9:00:00 0 [ERROR] mariadbd: unknown variable '"+name+"="+value+"'\n")
 	}
 	return r
 }

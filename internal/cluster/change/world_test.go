@@ -325,7 +325,8 @@ func (m *machine) startServer() {
 	m.server.mode = strings.Join(state.Submatches(`^wsrep_mode *= (.*)`, m.Read(state.OptionFile)), "")
 	m.server.hasNotify = strings.Contains(m.Read(state.OptionFile), "\nwsrep_notify_cmd")
 	m.reloadCertificate()
-	if m.server.variables = variablesOf(m.Read(state.SharedOptionFile) + m.Read(localFile)); m.server.variables["default_time_zone"] == noZone {
+	m.server.variables = variablesOf(m.Read(state.SharedOptionFile) + m.Read(localFile))
+	if m.server.variables["default_time_zone"] == noZone {
 		m.setState(state.MariaDB, "failed")
 		m.failures++
 		m.record("exit")

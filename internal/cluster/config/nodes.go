@@ -177,8 +177,9 @@ func (p *parser) checkHostname(hostname string) {
 	own := strings.ToLower(hostname) + "."
 	for _, name := range p.Names() {
 		if other := strings.ToLower(name) + "."; !p.HasNode(hostname) && (strings.HasPrefix(other, own) || strings.HasPrefix(own, other)) {
-			p.failf("NODES has %s, but the host name of this machine is %s (uname -n); run: hostnamectl set-hostname %[1]s, and keep DHCP and "+
-				"cloud-init from changing it. Only before the setup, you can instead write %[2]s in NODES on every node", name, hostname)
+			p.failf("NODES has %s, but the host name of this machine is %s (uname -n); run: hostnamectl set-hostname %[1]s, "+
+				"and keep DHCP and cloud-init from changing it. Only before the setup, you can instead write %[2]s in NODES on every node",
+				name, hostname)
 		}
 	}
 }

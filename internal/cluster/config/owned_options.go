@@ -29,12 +29,14 @@ func allOwnedOptions() []ownedOptions {
 		{"event_scheduler", "is stored in the cluster; delete the line, and set it with SET GLOBAL through the floating IP"},
 		{"wsrep_on=on,1 wsrep_provider wsrep_notify_cmd wsrep_new_cluster wsrep_start_position wsrep_recover wsrep_status_file " +
 			"wsrep_ignore_apply_errors wsrep_desync=off,0 wsrep_reject_queries=none wsrep_auto_increment_control auto_increment_increment " +
-			"auto_increment_offset binlog_format=row innodb_autoinc_lock_mode=2 default_storage_engine=innodb server_id=1 gtid_domain_id=1 " +
-			"wsrep_gtid_mode=on,1 wsrep_gtid_domain_id=0 log_slave_updates=on,1 user=mysql", "is managed by Holdfast" + remove},
+			"auto_increment_offset binlog_format=row innodb_autoinc_lock_mode=2 default_storage_engine=innodb " +
+			"server_id=1 gtid_domain_id=1 wsrep_gtid_mode=on,1 wsrep_gtid_domain_id=0 log_slave_updates=on,1 user=mysql",
+			"is managed by Holdfast" + remove},
 		{"innodb_flush_log_at_trx_commit=1 sync_binlog=1", "can lose acknowledged writes with another value than 1" + remove},
 		{"wsrep_dirty_reads=off,0", "would answer reads with old data" + remove},
-		{"wsrep_osu_method=toi binlog_do_db binlog_ignore_db replicate_do_db replicate_ignore_db replicate_do_table replicate_ignore_table " +
-			"replicate_wild_do_table replicate_wild_ignore_table replicate_rewrite_db", "would keep writes from reaching all nodes" + remove},
+		{"wsrep_osu_method=toi binlog_do_db binlog_ignore_db replicate_do_db replicate_ignore_db replicate_do_table " +
+			"replicate_ignore_table replicate_wild_do_table replicate_wild_ignore_table replicate_rewrite_db",
+			"would keep writes from reaching all nodes" + remove},
 		{"read_only=off,0 transaction_read_only=off,0 innodb_read_only=off,0 innodb_force_recovery=0 skip_networking=off,0 " +
 			"bind_address=*", "would lock the clients out of all nodes" + remove},
 		{"skip_grant_tables=off,0", "would let anybody log in" + remove},

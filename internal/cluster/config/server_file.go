@@ -69,7 +69,7 @@ func ParseServerFile(text string) (ServerOptions, error) {
 		case header != nil:
 			section = commonSection + serverSection.FindStringSubmatch(header[1])[1]
 		case option == nil:
-			problem = "this is neither NAME = VALUE nor a [section]; write each option on one line, close its quotes, and begin a comment with #"
+			problem = "this is neither NAME = VALUE nor a [section]; write each option on one line, and close its quotes"
 		default:
 			o := ServerOption{Section: section, Name: strings.ReplaceAll(strings.ToLower(option[1]), "-", "_")}
 			if value, hasValue := strings.CutPrefix(option[2], "="); hasValue {

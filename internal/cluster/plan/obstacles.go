@@ -125,7 +125,8 @@ func lackOfDisk(o *state.Observation, wanted map[string]string) string {
 		}
 		const reserve = 20 // a twentieth of the file system stays free for the data
 		if needed[mount] += f.needed; needed[mount] > free-size/reserve {
-			return fmt.Sprintf("with %s=%dM, the server of %s needs %d MB more on %s, where only %d MB are free; set a smaller value, or make room",
+			return fmt.Sprintf("with %s=%dM, the server of %s needs %d MB more on %s, where only %d MB are free; "+
+				"set a smaller value, or make room",
 				f.name, f.size, o.Node, needed[mount], mount, free)
 		}
 	}
@@ -146,7 +147,8 @@ func storeBesideData(s config.Settings, o *state.Observation) string {
 	store = path.Join(o.Stat(known).Path, strings.TrimPrefix(path.Clean(store), known))
 	for _, directory := range []string{cmp.Or(o.Options().Get("datadir"), "/var/lib/mysql"), logDirectory} {
 		if strings.HasPrefix(store+"/", o.Stat(directory).Path+"/") {
-			return fmt.Sprintf("BACKUP_STORE is inside of %s on %s, where a state transfer deletes all files; set a store outside of the cluster",
+			return fmt.Sprintf("BACKUP_STORE is inside of %s on %s, where a state transfer deletes all files; "+
+				"set a store outside of the cluster",
 				directory, o.Node)
 		}
 	}

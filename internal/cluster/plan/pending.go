@@ -33,7 +33,8 @@ func Pending(s config.Settings, o *state.Observation, c state.Cluster) string {
 		subjects = append(subjects, d+" of "+strings.Join(nodes[d], " "))
 	}
 	if files := differentFiles(reports, reports[o.Node]); len(files) > 0 {
-		return fmt.Sprintf("the nodes differ in %s; on the node whose files you have edited, run: holdfast-cluster migrate", strings.Join(files, ", and in "))
+		return fmt.Sprintf("the nodes differ in %s; on the node whose files you have edited, run: holdfast-cluster migrate",
+			strings.Join(files, ", and in "))
 	}
 	if len(subjects) == 0 {
 		return ""
@@ -103,7 +104,8 @@ func HasClusterDifferences(s config.Settings, o *state.Observation, c state.Clus
 func nodeDifferences(s config.Settings, o *state.Observation) []string {
 	subjects := settingDifferences(s, o)
 	// Another user than root may be unable to read the files.
-	if wanted, err := config.ParseServerFile(o.Read(config.ServerFile)); o.IsRoot && (err != nil || len(wanted.Changed(o.SharedOptions())) > 0) {
+	wanted, err := config.ParseServerFile(o.Read(config.ServerFile))
+	if o.IsRoot && (err != nil || len(wanted.Changed(o.SharedOptions())) > 0) {
 		subjects = append(subjects, "the options in server.cnf")
 	}
 	return subjects

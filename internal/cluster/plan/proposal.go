@@ -50,7 +50,8 @@ func Merge(o *state.Observation, p state.Proposal) (settings string, err error) 
 	}
 	own, err := config.ParseServerFile(o.Read(config.ServerFile))
 	if differing := own.Changed(p.New.Options); err != nil || len(own) > 0 && len(own.Changed(p.Base.Options)) > 0 && len(differing) > 0 {
-		return "", fmt.Errorf("%s of %s has other options than that of %s (%s)%s", config.ServerFile, o.Node, p.From, describe(differing, err), remedy)
+		return "", fmt.Errorf("%s of %s has other options than that of %s (%s)%s",
+			config.ServerFile, o.Node, p.From, describe(differing, err), remedy)
 	}
 	return settings, nil
 }

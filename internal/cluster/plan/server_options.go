@@ -155,7 +155,8 @@ func OverriddenOptions(o *state.Observation, all config.ServerOptions) []string 
 	var messages []string
 	for _, option := range all.Changed(nil) {
 		if name := variableOf(option, meant); present[name] != meant[name] {
-			messages = append(messages, fmt.Sprintf("%s in %s has no effect on %s, because %s sets %s; unless that is meant, delete it there",
+			messages = append(messages, fmt.Sprintf("%s in %s has no effect on %s, because %s sets %s; "+
+				"unless that is meant, delete it there",
 				option, config.ServerFile, o.Node, o.FileWith(name), Assignment{Name: name, Value: present[name]}))
 		}
 	}

@@ -44,7 +44,9 @@ func (o *Observation) StartFailure(t Trial, c Cluster) string {
 	}
 	var reasons []string
 	for line := range strings.Lines(journal) {
-		if reason := plainLogLine(line); strings.Contains(line, "[ERROR]") && reason != "Aborting" && !slices.Contains(reasons, reason) {
+		if reason := plainLogLine(line); reason == "Aborting" && len(reasons) > 0 {
+			break
+		} else if strings.Contains(line, "[ERROR]") && !slices.Contains(reasons, reason) {
 			reasons = append(reasons, reason)
 		}
 	}
