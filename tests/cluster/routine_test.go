@@ -65,6 +65,7 @@ func routineCases() []routineCase {
 		tableCases(),
 		schemaCases(),
 		idCases(),
+		optionCases(),
 		equalCases(),
 		fitnessCases(),
 		slowCases(),
