@@ -32,7 +32,7 @@ func TestUnattendedUpgradesSkipTheCluster(t *testing.T) {
 	}
 	for name, want := range map[string]bool{
 		"mariadb-server": true, "mariadb-server-core": true, "mariadb-backup": true, "galera-4": true, "galera-arbitrator-4": true,
-		"pacemaker": true, "pacemaker-cli-utils": true, "corosync": true, "pcs": true, "holdfast-agents": true,
+		"pacemaker": true, "pacemaker-cli-utils": true, "corosync": true, "pcs": true, "holdfast-agents": true, "holdfast": true,
 		"libcrmcommon34": true, "libknet1": true, "libqb100": true, "libcorosync-common4": true,
 		"openssl": false, "libc6": false, "linux-image-amd64": false, "libmariadb3": false, "pcsd-exporter": false, "libcrypt1": false,
 	} {
