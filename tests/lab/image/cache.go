@@ -78,7 +78,7 @@ func build(ctx context.Context, tree string, recipe Recipe, progress io.Writer) 
 	fmt.Fprintf(progress, "building the node image %s (once; about a minute and 1 GB)\n", tree)
 
 	root := filepath.Join(work, "root")
-	sources, err := prepareSources(work, recipe.Suite)
+	sources, err := PrepareSources(work, recipe.Suite)
 	if err != nil {
 		return err
 	}

@@ -8,10 +8,10 @@ import (
 	"strings"
 )
 
-// prepareSources returns the apt source files to build an image of a Debian suite: those of this
+// PrepareSources returns the apt source files to build an image of a Debian suite: those of this
 // machine, so that the image is built from the same mirror. If this machine has another suite, it
 // writes copies with the image's suite to the directory dir.
-func prepareSources(dir, suite string) ([]string, error) {
+func PrepareSources(dir, suite string) ([]string, error) {
 	if files := hostSources(suite); len(files) > 0 {
 		return files, nil
 	}
