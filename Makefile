@@ -1,4 +1,4 @@
-# Start with make demo or make test on Debian 12 with Go. Both install the packages that they need.
+# Start with make demo or make test on Debian 12 or 13 with Go. Both install the packages that they need.
 # make help lists the main targets; CONTRIBUTING.md has the others.
 
 SHELL       := /bin/bash
@@ -109,8 +109,30 @@ deb: ## build the Debian packages in build/deb
 	@packaging/preflight deb
 	packaging/build-deb
 
+REPOSITORY := build/repository
+# The architecture that this machine does not have.
+CROSS = $(filter-out $(shell dpkg --print-architecture),amd64 arm64)
+
+.PHONY: repository repository-packages repository-test
+repository: repository-packages ## build a signed apt repository in build/repository; REPOSITORY_URL=https://..., SIGNING_KEY=name
+	@go run ./packaging/repository --key "$${SIGNING_KEY:-}" --url "$${REPOSITORY_URL:-}" $(REPOSITORY) build/deb/*.deb build/deb-cross/*.deb
+repository-packages: deb
+	@packaging/preflight repository
+	echo "Building the packages for $(CROSS); the first build takes some minutes"
+	DEB_BUILD_OPTIONS="nocheck noautodbgsym" packaging/build-deb build/deb-cross $(CROSS)
+# Install from a repository of these packages, for both releases and both architectures. It signs with a key of its own.
+repository-test: repository-packages
+	@packaging/preflight emulation
+	go test -tags repository -count=1 -timeout 30m -run '^TestRealPackages' -v ./packaging/repository
+
+.PHONY: arm64-test
+# Run the unit tests that depend on the architecture under qemu-user.
+arm64-test:
+	@packaging/preflight emulation
+	tests/check arm64
+
 .PHONY: conformance-deb
-# Run lintian, check that the packages build reproducibly, and build them on Debian 13.
+# Run lintian, check that the packages build reproducibly, and build them on the other release of Debian.
 conformance-deb: deb
 	@packaging/preflight test
 	tests/package/check
