@@ -35,7 +35,8 @@ const selectSuite = `cd "$1"
 mkdir -p lists/partial cache archives/partial sources
 [ -e status ] || touch status
 find /etc/apt/sources.list /etc/apt/sources.list.d -maxdepth 1 \( -name '*.list' -o -name '*.sources' \) -exec cp '{}' sources/ \; 2>/dev/null || true
-sed -i "s/\bbookworm\b/$2/g" sources/*
+. /etc/os-release
+sed -i "s/\b$VERSION_CODENAME\b/$2/g" sources/*
 options="-o Dir::Etc::sourcelist=/dev/null -o Dir::Etc::sourceparts=$1/sources -o Dir::State::lists=$1/lists -o Dir::State::status=$1/status
 	-o Dir::Cache=$1/cache -o Dir::Cache::archives=$1/archives -o APT::Install-Recommends=false -o APT::Sandbox::User=root"
 apt-get $options update
