@@ -6,7 +6,6 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -46,13 +45,12 @@ type newUser struct {
 // testFirstApplication runs each block of commands in firstGuide, on machines that have no package of Holdfast yet.
 func testFirstApplication(t *testing.T) {
 	u := newUser{newFixture(t), readGuideBlocks(t, firstGuide, firstBlocks), lab.Spare().Name}
-	packages := u.productionPackages(t)
 	u.options.State, u.options.Debs = labDirectory(t), nil
 	must(t, u.startNodes(t.Context()))
 	u.endWithTest(t)
 
+	u.offerRepository(t, lab.NodeNames()...)
 	for _, node := range lab.NodeNames() {
-		u.copyPackages(t, node, packages...)
 		u.follow(t, node, firstPrepare)
 	}
 	u.runOnEachNode(t, withoutPackageLists)
@@ -71,7 +69,7 @@ func (u newUser) connect(t *testing.T) {
 	_, err := u.WaitBooted(t.Context(), u.host)
 	must(t, err)
 	u.run(t, u.host, "systemctl", "stop", "mariadb") // the image has a server, which would use the port of the proxy
-	u.copyPackages(t, u.host, u.findPackage(t, "holdfast-proxy"))
+	u.offerRepository(t, u.host)
 	u.copyToHost(t, "db1", "ca.pem")
 	u.follow(t, u.host, firstProxy)
 	u.follow(t, u.host, firstTable)
@@ -151,7 +149,6 @@ func (u newUser) follow(t *testing.T, node string, block int) {
 	t.Helper()
 	commands := strings.NewReplacer(
 		"apt ", "DEBIAN_FRONTEND=noninteractive apt-get --yes ",
-		" mariadb-client\n", "\n", // the image has it, and apt could try to download a newer one
 		"passwd hacluster", "echo hacluster:password-of-hacluster | chpasswd",
 	).Replace(u.guide[block].commands)
 	script := ""
@@ -221,13 +218,6 @@ func readShownText(t *testing.T, label string) string {
 		t.Fatalf("%s has no block with the comment %s; change this test with the guide", firstGuide, label)
 	}
 	return string(found[1])
-}
-
-func (u newUser) copyPackages(t *testing.T, node string, packages ...string) {
-	t.Helper()
-	for _, file := range packages {
-		must(t, u.CopyToNode(t.Context(), node, file, "/root/"+filepath.Base(file)))
-	}
 }
 
 // copyToHost copies a file of root's home directory from a node to the spare machine.

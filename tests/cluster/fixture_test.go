@@ -65,7 +65,7 @@ func newFixture(t *testing.T) *fixture {
 	}
 	debs = slices.DeleteFunc(debs, func(f string) bool {
 		return strings.Contains(f, "-dbgsym_") || strings.Contains(f, "holdfast-chaos") || strings.Contains(f, "holdfast-crmbridge") ||
-			strings.Contains(f, "holdfast-backup") || strings.Contains(f, "holdfast-proxy")
+			strings.Contains(f, "holdfast-backup") || strings.Contains(f, "holdfast-proxy") || strings.Contains(f, "/holdfast_")
 	})
 	bin := t.TempDir()
 	f := &fixture{

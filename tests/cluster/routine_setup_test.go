@@ -3,7 +3,6 @@
 package cluster
 
 import (
-	"path/filepath"
 	"strings"
 	"testing"
 
@@ -25,13 +24,8 @@ const runOnce = `sh -ec "$1"`
 // holdfast-cluster after each change. Configure replaces the interactive commands.
 func (f *fixture) installAsInHandbook(t *testing.T, node string) {
 	t.Helper()
-	for _, deb := range f.productionPackages(t) {
-		if err := f.CopyToNode(t.Context(), node, deb, "/root/"+filepath.Base(deb)); err != nil {
-			t.Fatal(err)
-		}
-	}
 	f.run(t, node, "dpkg", "--purge", "holdfast-cluster", "holdfast-agents")
-	for line := range strings.Lines(findCommands(t, "first-application.md", "apt install ./holdfast-agents")) {
+	for line := range strings.Lines(findCommands(t, "first-application.md", "apt install holdfast\n")) {
 		switch program, _, _ := strings.Cut(line, " "); program {
 		case "passwd":
 		case "editor":
@@ -53,6 +47,7 @@ func testInterruptedSetup(t *testing.T, f *fixture) {
 	if err := f.startNodes(t.Context()); err != nil {
 		t.Fatal(err)
 	}
+	f.offerRepository(t, lab.NodeNames()...)
 	for _, node := range lab.NodeNames() {
 		f.installAsInHandbook(t, node)
 	}
