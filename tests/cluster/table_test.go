@@ -52,6 +52,8 @@ func table() []row {
 		alone("thorough", long, goTest("-tags", "thorough", "./agents/galera", "./crmbridge/incident", "./internal/cluster/change")),
 		alone("lab", long, goTest("-tags", "lab", "./tests/lab/...")),
 		alone("conformance-deb", long, command("make", "conformance-deb")),
+		alone("repository", long, command("make", "repository-test")),
+		alone("arm64", long, command("make", "arm64-test")),
 		alone("conformance", long, command("make", "conformance")),
 		alone("feast", long, command("make", "feast-test")),
 		alone("trixie", long, testTrixie),
