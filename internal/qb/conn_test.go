@@ -118,8 +118,13 @@ func TestDeadline(t *testing.T) {
 
 func TestCancelledRequestEndsConnection(t *testing.T) {
 	bothModes(t, func(t *testing.T, s *server) {
-		c, _ := s.dial(t, Dialer{})
-		if _, err := c.Request(deadline(t, 5*time.Millisecond), message(1, 20)); !errors.Is(err, context.DeadlineExceeded) {
+		c, p := s.dial(t, Dialer{})
+		ctx, cancel := context.WithCancel(deadline(t, timeout))
+		go func() { // on a slow machine, a short deadline could end before the request is sent
+			defer cancel()
+			p.nextRequest()
+		}()
+		if _, err := c.Request(ctx, message(1, 20)); !errors.Is(err, context.Canceled) {
 			t.Errorf("a request without a response: %v", err)
 		}
 		if _, err := c.Request(deadline(t, timeout), message(2, 20)); !errors.Is(err, ErrAbandoned) {
