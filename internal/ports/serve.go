@@ -3,6 +3,7 @@ package ports
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"maps"
 	"net"
 	"slices"
@@ -94,12 +95,15 @@ func Connect(node string, targets []Target) []Outcome {
 	var dials sync.WaitGroup
 	for i, o := range outcomes {
 		dials.Go(func() {
-			if conn, err := net.DialTimeout("tcp", net.JoinHostPort(o.Address, strconv.Itoa(o.Port)), dialTimeout); err == nil {
+			conn, err := net.DialTimeout("tcp", net.JoinHostPort(o.Address, strconv.Itoa(o.Port)), dialTimeout)
+			if _, isUnresolved := errors.AsType[*net.DNSError](err); isUnresolved { // that says nothing about the port
+				outcomes[i] = Outcome{}
+			} else if err == nil {
 				outcomes[i].IsOpen = true
 				_ = conn.Close()
 			}
 		})
 	}
 	dials.Wait()
-	return outcomes
+	return slices.DeleteFunc(outcomes, func(o Outcome) bool { return o == Outcome{} })
 }

@@ -34,16 +34,22 @@ func (n *Node) RecordLostVote(ctx context.Context, st mariadb.Status) bool {
 	if records.LostVote() == "" && n.ServerLog.HasLoggedIOError(ctx) {
 		return false
 	}
-	if records.LostVote() == "" || n.Request.Action == "monitor" { // a stop needs no message, and must not wait for the log
-		n.BlameAppliers(ctx)
-	}
 	if records.LostVote() != "" {
+		if n.Request.Action == "monitor" { // a stop needs no message, and must not wait for the log
+			n.BlameAppliers(ctx)
+		}
 		return true
 	}
-	n.Health.Show(ctx, fitness.Verdict{
+	unfit := fitness.Verdict{
 		Value:  fitness.Value{Level: fitness.Unfit, Cause: fitness.Inconsistent, Since: n.Clock.Now()},
 		Reason: n.describeLostVote(), MovesWriters: true, MovesReaders: true,
-	})
+	}
+	n.Health.Show(ctx, unfit) // the clients move before the cause is known
+	n.BlameAppliers(ctx)
+	if reason := n.describeLostVote(); reason != unfit.Reason {
+		unfit.Reason = reason
+		n.Health.Show(ctx, unfit)
+	}
 	if err == nil {
 		err = n.RecordInconsistent(ctx, records)
 	}

@@ -11,10 +11,13 @@ import (
 )
 
 const (
-	// handshakeLimit is how long a joiner may need for its first bytes on the connection for IST.
-	handshakeLimit = 1500 * time.Millisecond
+	// handshakeLimit is how long a joiner may need for its first bytes on the connection for IST. With socket.dynamic, a healthy
+	// one can need 1.5 s.
+	handshakeLimit = 2 * time.Second
 	// stalledTimeouts are at least 3 s, because the kernel doubles its timeout from 200 ms.
 	stalledTimeouts = 4
+	// stalledProbes are at least 12 s. A joiner that answers them only has a slow disk, and a new transfer would take hours.
+	stalledProbes = 6
 )
 
 // Connection is a connection of the local server, or of its SST script, to a port for state transfers on another node.
@@ -26,7 +29,8 @@ type Connection struct {
 	IsConnecting bool
 	HasReceived  bool
 	Silence      time.Duration // since the last data of the joiner, or since the connection was made
-	Timeouts     int           // in a row, with which the kernel has waited to get rid of data
+	Timeouts     int           // in a row, after which the joiner has not answered
+	Probes       int           // in a row, of a window that the joiner keeps closed
 }
 
 // Donor is the effect of the local server on clients.
@@ -36,7 +40,9 @@ type Donor struct {
 }
 
 // IsStalled reports whether a connection has bytes to send, and the joiner accepts none.
-func (c Connection) IsStalled() bool { return !c.IsIST && c.Timeouts >= stalledTimeouts }
+func (c Connection) IsStalled() bool {
+	return !c.IsIST && (c.Timeouts >= stalledTimeouts || c.Probes >= stalledProbes)
+}
 
 // MustEnd reports whether the transfer of a connection must be ended. One that has not begun loses nothing by that. One that
 // has begun may have run for hours, so it may wait for its joiner as long as no client does.

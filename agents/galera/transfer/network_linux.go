@@ -44,7 +44,7 @@ func (n Network) Transfers(ctx context.Context, peers []ports.Target) ([]Connect
 				found = append(found, Connection{
 					Host: peer.Address, Peer: to, IsIST: isIST, IsConnecting: s.InetDiagMsg.State == netlink.TCP_SYN_SENT,
 					HasReceived: info.Bytes_received > 0, Silence: time.Duration(info.Last_data_recv) * time.Millisecond,
-					Timeouts: int(max(info.Retransmits, info.Backoff)), // the latter also counts the probes of a closed window
+					Timeouts: int(max(info.Retransmits, info.Probes)), Probes: int(info.Backoff),
 				})
 			}
 		}

@@ -27,6 +27,8 @@ func TestMustEnd(t *testing.T) {
 		"an SST without an answer":               {Connection{IsConnecting: true, Timeouts: 2}, Donor{}, true},
 		"an SST that has nothing to send":        {Connection{Silence: time.Hour}, holder, false},
 		"a slow SST":                             {Connection{Timeouts: 3}, holder, false},
+		"a joiner whose disk pauses":             {Connection{Probes: 5}, holder, false},
+		"a joiner whose disk hangs":              {Connection{Probes: 6}, holder, true},
 		"a stalled SST that holds up no client":  {Connection{Timeouts: 9}, locked, false},
 		"a stalled SST that holds up the writes": {Connection{Timeouts: 4}, holder, true},
 	} {
