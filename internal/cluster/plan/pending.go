@@ -32,15 +32,16 @@ func Pending(s config.Settings, o *state.Observation, c state.Cluster) string {
 	for _, d := range slices.Sorted(maps.Keys(nodes)) {
 		subjects = append(subjects, d+" of "+strings.Join(nodes[d], " "))
 	}
+	var messages []string
 	if files := differentFiles(reports, reports[o.Node]); len(files) > 0 {
-		return fmt.Sprintf("the nodes differ in %s; on the node whose files you have edited, run: holdfast-cluster migrate",
-			strings.Join(files, ", and in "))
+		messages = append(messages, "the nodes differ in "+strings.Join(files, ", and in ")+
+			"; run holdfast-cluster migrate where you have edited it")
 	}
-	if len(subjects) == 0 {
-		return ""
+	if len(subjects) > 0 {
+		messages = append(messages, fmt.Sprintf("the cluster differs from the settings in %s; to see how, run holdfast-cluster migrate "+
+			"--dry-run, and then correct the settings, or run: holdfast-cluster migrate", strings.Join(subjects, ", ")))
 	}
-	return fmt.Sprintf("the cluster differs from the settings in %s; to see how, run holdfast-cluster migrate --dry-run, and then correct the settings, or run: holdfast-cluster migrate",
-		strings.Join(subjects, ", "))
+	return strings.Join(messages, ". Besides, ")
 }
 
 // IsSetUp reports whether all that [Pending] can name is in the options of the servers, which setup does not change.

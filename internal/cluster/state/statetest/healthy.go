@@ -136,6 +136,14 @@ func newHealthy(t testing.TB) *Machine {
 	return m
 }
 
+// WriteSettings gives all nodes the settings of [Example].
+func (m *Machine) WriteSettings(lines ...string) {
+	m.Write(config.File, Example(lines...))
+	for _, peer := range m.Peers {
+		peer.Settings = Settings(m.t, lines...).Shared()
+	}
+}
+
 // CopyToPeers makes db2 and db3 report the same as this node.
 func (m *Machine) CopyToPeers() {
 	for i, name := range []string{"db2", "db3"} {

@@ -3,14 +3,13 @@ package statetest
 import (
 	"net/netip"
 
-	"holdfast/internal/cluster/config"
 	"holdfast/internal/writerport"
 )
 
 // RemoveFloatingIP turns the healthy cluster into one with ADDRESS=none. db2 stays the holder.
 func (m *Machine) RemoveFloatingIP() {
 	inner := writerport.Inner(false)
-	m.Write(config.File, Example("ADDRESS=none"))
+	m.WriteSettings("ADDRESS=none")
 	m.Replace(&m.CIB, pairs("ip=192.168.205.70 cidr_netmask=24"),
 		pairs("ip="+inner.String()+" cidr_netmask=32 check_link_status=false nic="+writerport.Bridge))
 	m.Replace(&m.CIB, pairs("failure-timeout=60s"), pairs("failure-timeout=60s "+writerport.Attribute+"=3316"))
