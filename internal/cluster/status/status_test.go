@@ -40,7 +40,7 @@ func withBackup(m *machine, node string, age time.Duration) {
 func TestHealthyCluster(t *testing.T) {
 	m := statetest.Healthy(t)
 	m.AddReader("192.168.205.81", "db3")
-	m.Write(config.File, statetest.Example("READERS=192.168.205.81"))
+	m.WriteSettings("READERS=192.168.205.81")
 	withBackup(m, "db2", 50*time.Hour)
 	withBackup(m, "db3", 3*time.Hour)
 	const want = safe + `
