@@ -3,6 +3,7 @@ package check
 import (
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 
 	"holdfast/internal/cluster/plan"
@@ -99,6 +100,7 @@ func (c *checker) checkAppliedSettings() {
 func (c *checker) checkEqualNodes() {
 	reports := c.o.Reports(state.Configuration)
 	settings, options := map[string]map[string]string{}, map[string]map[string]string{}
+	areAppliersSized := true
 	for _, node := range c.Names() {
 		r, hasAnswered := reports[node]
 		switch {
@@ -111,7 +113,14 @@ func (c *checker) checkEqualNodes() {
 			c.wrongf("%s has no valid settings file; to see why, run holdfast-cluster check there", node)
 			continue
 		}
-		settings[node], options[node] = r.Settings, r.Options
+		settings[node], options[node] = r.Settings, maps.Clone(r.Options)
+		// Release 0.3 writes the default on each machine.
+		areAppliersSized = areAppliersSized && (r.AreAppliersSized || r.Options[state.Appliers] == strconv.Itoa(state.DefaultThreads))
+	}
+	if areAppliersSized {
+		for _, values := range options {
+			delete(values, state.Appliers)
+		}
 	}
 	for _, d := range differences(settings) {
 		c.wrongf("the setting %s; write the same value into the settings file of every node", d)

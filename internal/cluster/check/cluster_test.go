@@ -100,6 +100,13 @@ func TestEqualNodes(t *testing.T) {
 			m.Print("nproc", "16\n")
 			m.Write(state.OptionFile, plan.OptionFile(statetest.Settings(t), m.Observe(), plan.Encrypted))
 		}, ""},
+		{"a larger machine beside release 0.3", "", func(m *machine) {
+			m.Write(state.OptionFile, strings.Replace(m.Observe().Read(state.OptionFile), state.Appliers+" = 4", state.Appliers+" = 8", 1))
+			r := m.Peers["db2"]
+			r.AreAppliersSized, r.Options[state.Appliers] = false, "4"
+			m.Peers["db2"] = r
+		}, ""},
+		{"appliers of the operator", "", sets(state.Appliers + "=8"), `the option wsrep_slave_threads is "4" on db2 db3, but "8" on db1`},
 		{"a size of the operator", "", sets("max_connections=151"), `the option max_connections is "151" on db1, but not set on db2 db3`},
 		{"many options", "", func(m *machine) {
 			for i := range 12 {

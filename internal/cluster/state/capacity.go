@@ -51,8 +51,8 @@ func (c Capacity) Sizes() map[string]int {
 	file := min(cmp.Or(c.Disk, math.MaxInt)/32, max(c.Memory/16, 4096), 16384)
 	// MariaDB wants 16 descriptors for each open table, and the package allows 200,000.
 	definitions, mostOpen := min(max(c.Memory/2, 2000), max(c.Memory/16, 8000), 32000), 12000
-	// 4 is the default of MariaDB for its threads. More than 16 appliers mostly wait for the order of the commits.
-	threads := min(max(min(c.CPUs/2, c.Memory/8192), 4), 16)
+	// More than 16 appliers mostly wait for the order of the commits.
+	threads := min(max(min(c.CPUs/2, c.Memory/8192), DefaultThreads), 16)
 	return map[string]int{
 		BufferPool:                pool,
 		"innodb_log_file_size":    max(min(pool/4, file), 96),
@@ -63,7 +63,7 @@ func (c Capacity) Sizes() map[string]int {
 		Appliers:                  threads,
 		"innodb_read_io_threads":  threads,
 		"innodb_write_io_threads": threads,
-		"innodb_purge_threads":    max(threads/2, 4),
+		"innodb_purge_threads":    max(threads/2, DefaultThreads),
 		"sst.backup_threads":      min(max(c.CPUs, 2), max(threads/2, 4)), // they share one encrypted connection
 	}
 }
@@ -74,3 +74,11 @@ const (
 	GCache     = "gcache.size"
 	Appliers   = "wsrep_slave_threads"
 )
+
+// DefaultThreads is the number of appliers on a small machine, and MariaDB's default for each of [ThreadOptions].
+const DefaultThreads = 4
+
+// ThreadOptions returns the names of the numbers of InnoDB's threads in [Capacity.Sizes].
+func ThreadOptions() []string {
+	return []string{"innodb_read_io_threads", "innodb_write_io_threads", "innodb_purge_threads"}
+}

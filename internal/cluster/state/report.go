@@ -73,6 +73,8 @@ type Report struct {
 	Events       *Events           `json:"events,omitempty"`
 	LacksMetrics bool              `json:"no_metrics,omitempty"`
 
+	AreAppliersSized bool `json:"sized_appliers,omitempty"` // their number in Options follows from the machine
+
 	Equality  *equality.Pulse     `json:"equality,omitempty"` // only in a pulse
 	Alter     *schemachange.Pulse `json:"alter,omitempty"`    // the same
 	Alerts    *verdict.AlertPulse `json:"alerts,omitempty"`   // the same
@@ -149,6 +151,7 @@ func (o *Observation) Report(q Question) Report {
 			r.Settings = s.Shared()
 		}
 		r.Options, r.Events, r.LacksMetrics = o.sharedOptions(), o.events(), !o.Exists(MetricsFile)
+		r.AreAppliersSized = r.Options[Appliers] == o.OwnOptions().Get(Appliers)
 	}
 	return r
 }
@@ -226,6 +229,7 @@ var (
 // sharedOptions returns the options of the server that should be the same on all nodes.
 func (o *Observation) sharedOptions() map[string]string {
 	sizes := Capacity{}.Sizes() // those of the own file follow from each machine
+	delete(sizes, Appliers)     // release 0.3 compares them
 	all := without(o.Options(), slices.DeleteFunc(o.OwnOptions(), func(own options.Option) bool { return sizes[own.Name] == 0 }))
 	shared := slices.Concat(all, options.ParseProvider(all.Get(Provider))).Map()
 	maps.DeleteFunc(shared, func(name, value string) bool {
