@@ -20,14 +20,19 @@ var (
 func withoutReplacedDefaults(template string, o *state.Observation) string {
 	return defaultsPart.ReplaceAllStringFunc(template, func(part string) string {
 		return optionLine.ReplaceAllStringFunc(part, func(line string) string {
-			name, _, _ := strings.Cut(line, "=")
-			name = strings.ReplaceAll(strings.TrimSpace(name), "-", "_")
+			name := optionName(line)
 			if slices.ContainsFunc(spellings(name), o.EarlierOptions().Has) || name == expiry && usesDebiansExpiry(o) {
 				return "# " + name + ": set in another file"
 			}
 			return line
 		})
 	})
+}
+
+// optionName returns the name of the option in a line of an option file.
+func optionName(line string) string {
+	name, _, _ := strings.Cut(line, "=")
+	return strings.ReplaceAll(strings.TrimSpace(name), "-", "_")
 }
 
 const expiry = "binlog_expire_logs_seconds"
@@ -40,17 +45,20 @@ func usesDebiansExpiry(o *state.Observation) bool {
 
 var cacheSize = regexp.MustCompile(`gcache\.size=[^;"]*`)
 
-// WithoutNewDefaults returns an option file without the defaults, if the file of this node of a cluster has none yet. So
-// a command with another job neither resizes the server nor turns its binary logs on.
+// WithoutNewDefaults returns an option file with the sizes that the file of this node of a cluster has, and without the defaults
+// if that has none yet. So a command with another job neither resizes the server nor turns its binary logs on.
 func WithoutNewDefaults(text string, s config.Settings, o *state.Observation) string {
 	old := o.Read(state.OptionFile)
-	if !o.Corosync().IsCluster() || old == "" || defaultsPart.MatchString(old) {
+	if !o.Corosync().IsCluster() || old == "" {
 		return text
 	}
 	if size := cacheSize.FindString(old); size != "" && s.CacheSize == "" {
 		text = cacheSize.ReplaceAllLiteralString(text, size)
 	}
-	return defaultsPart.ReplaceAllLiteralString(withAppliersOf(old, text), "# holdfast-cluster prepare adds the defaults here.")
+	if text = withSizesOf(old, text); defaultsPart.MatchString(old) {
+		return text
+	}
+	return defaultsPart.ReplaceAllLiteralString(text, "# holdfast-cluster prepare adds the defaults here.")
 }
 
 // spellings returns the names of the options that set the same variable as an option.

@@ -3,6 +3,7 @@ package plan
 import (
 	"cmp"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -28,7 +29,13 @@ func scaledSizes(s config.Settings, o *state.Observation, percent int) map[strin
 // it suits a machine that is a tenth smaller or larger.
 func writtenSizes(s config.Settings, o *state.Observation) map[string]int {
 	least, wanted, most := scaledSizes(s, o, 90), Sizes(s, o), scaledSizes(s, o, 110)
-	for _, option := range append(o.OwnOptions(), o.OwnProvider()...) {
+	written := slices.Concat(o.OwnOptions(), o.OwnProvider())
+	for _, name := range state.ThreadOptions() {
+		if written.Has(state.Appliers) && !written.Has(name) { // see withSizes
+			written = append(written, options.Option{Name: name, Value: strconv.Itoa(state.DefaultThreads)})
+		}
+	}
+	for _, option := range written {
 		n, _ := strconv.Atoi(strings.TrimSuffix(option.Value, "M")) // 0 suits no machine
 		if _, isSize := wanted[option.Name]; isSize && least[option.Name] <= n && n <= most[option.Name] {
 			wanted[option.Name] = n
@@ -43,14 +50,29 @@ func withSizes(template string, s config.Settings, o *state.Observation) string 
 		template = strings.ReplaceAll(template, "@"+state.GCache+"@M", size)
 	}
 	for name, size := range writtenSizes(s, o) {
+		if size == state.DefaultThreads && slices.Contains(state.ThreadOptions(), name) { // a new line would cause a restart
+			template = regexp.MustCompile(`(?m)^`+name+` .*\n`).ReplaceAllLiteralString(template, "")
+		}
 		template = strings.ReplaceAll(template, "@"+name+"@", strconv.Itoa(size))
 	}
 	return template
 }
 
-var appliersLine = regexp.MustCompile(`(?m)^` + state.Appliers + ` *=.*$`)
-
-// withAppliersOf gives an option file the number of appliers that an old one has.
-func withAppliersOf(old, text string) string {
-	return appliersLine.ReplaceAllStringFunc(text, func(line string) string { return cmp.Or(appliersLine.FindString(old), line) })
+// withSizesOf gives an option file the sizes that an old one has, and leaves out those that the old one lacks.
+func withSizesOf(old, text string) string {
+	sizes, oldLines := state.Capacity{}.Sizes(), map[string]string{}
+	for line := range strings.Lines(old) {
+		oldLines[optionName(line)] = line
+	}
+	var result strings.Builder
+	for line := range strings.Lines(text) {
+		if name := optionName(line); sizes[name] > 0 || sizes["sst."+name] > 0 {
+			line = oldLines[name]
+			if line != "" && !strings.HasSuffix(line, "\n") {
+				line += "\n"
+			}
+		}
+		result.WriteString(line)
+	}
+	return result.String()
 }

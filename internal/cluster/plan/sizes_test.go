@@ -2,6 +2,7 @@ package plan_test
 
 import (
 	"fmt"
+	"maps"
 	"strings"
 	"testing"
 
@@ -72,5 +73,36 @@ func TestOtherCommandsAddNoAppliers(t *testing.T) {
 		if !strings.Contains(file, "\nwsrep_slave_threads = "+want+"\n") {
 			t.Errorf("want %s appliers in:\n%s", want, file)
 		}
+	}
+}
+
+func TestReleasedNodeIsResizedOnlyOnPurpose(t *testing.T) {
+	m, s := statetest.New(t), statetest.Settings(t)
+	m.Write(state.CorosyncFile, "cluster_name: holdfast")
+	m.Write(state.OptionFile, readReleased(t, "testdata/released/1cb452ee/70-holdfast-galera.cnf"))
+	readSizes := func(text string) map[string]string {
+		old := m.Observe().Read(state.OptionFile)
+		defer m.Write(state.OptionFile, old)
+		m.Write(state.OptionFile, text)
+		o, sizes := m.Observe(), map[string]string{}
+		for name := range (state.Capacity{}).Sizes() {
+			sizes[name] = o.OwnOptions().Get(name) + o.OwnProvider().Get(name)
+		}
+		return sizes
+	}
+	want := readSizes(m.Observe().Read(state.OptionFile))
+	setMemory(m, 2048)
+	m.Print("nproc", "2\n")
+	if got := readSizes(plan.NewOptionFile(s, m.Observe(), plan.Encrypted)); !maps.Equal(got, want) {
+		t.Errorf("the same small machine gets %v, want %v", got, want)
+	}
+	setMemory(m, 1<<20)
+	m.Print("nproc", "128\n")
+	text := plan.NewOptionFile(s, m.Observe(), plan.Encrypted)
+	if got := readSizes(plan.WithoutNewDefaults(text, s, m.Observe())); !maps.Equal(got, want) {
+		t.Errorf("a command with another job writes %v, want %v", got, want)
+	}
+	if got := readSizes(text); got["innodb_read_io_threads"] != "16" || got["innodb_purge_threads"] != "8" {
+		t.Errorf("migrate writes %v for a large machine", got)
 	}
 }
