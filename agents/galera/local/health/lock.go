@@ -4,14 +4,16 @@ import (
 	"context"
 	"strings"
 	"time"
+
+	"holdfast/agents/internal/process"
 )
 
 // unlockTimeout limits how much later the floating IP moves if the lock cannot be ended.
-const unlockTimeout = 500 * time.Millisecond
+const unlockTimeout = 200 * time.Millisecond
 
 // endLockers reports whether it has ended sessions that may lock the holder. On another node, a lock holds up no write.
 func (p *Publisher) endLockers(ctx context.Context) bool {
-	if p.EndLockers == nil {
+	if p.EndLockers == nil || process.IsCopyingData() { // the lock is then most likely that of the copy
 		return false
 	}
 	ctx, cancel := context.WithTimeout(ctx, unlockTimeout)
