@@ -92,7 +92,7 @@ func (u unit) isConfigCurrent(o Options, text string) bool {
 // resolveConfig runs the server's program to print the configuration, and returns the content for mariadb.ConfigCache.
 func (s *Service) resolveConfig(ctx context.Context, u unit, o Options) ([]byte, error) {
 	command := append(o.command(), "--wsrep-cluster-address="+placeholderAddress, "--verbose", "--help")
-	output, log, err := s.runHelper(ctx, o, helperProgram{description: "Read the configuration of the Galera node's server", command: command})
+	output, log, err := s.runHelper(ctx, o, newMarkedProgram("Read the configuration of the Galera node's server", command))
 	if cause := serverlog.FirstError(log); err != nil && cause != "" {
 		return nil, fmt.Errorf("the server cannot read its configuration: %s", cause)
 	}

@@ -45,6 +45,23 @@ type helperProgram struct {
 	description string
 	command     []string // $MYSQLD_OPTS stands for the server's arguments in ExecStart=
 	properties  []dbus.Property
+	mark        string // ends the output of a run whose result can be used
+}
+
+// newMarkedProgram returns a program that prints a mark if a command succeeds.
+func newMarkedProgram(description string, command []string) helperProgram {
+	const mark = "holdfast-succeeded"
+	shell := []string{"/bin/sh", "-c", escapeDollar(`"$@" && echo "$0"`), mark}
+	return helperProgram{description: description, command: append(shell, command...), mark: mark + "\n"}
+}
+
+// judge returns the result of the program's job. If its signal is lost, systemd has unloaded the unit with the exit status,
+// so only the output can show a success.
+func (p helperProgram) judge(result, output string) string {
+	if result == jobEnded && p.mark != "" && strings.HasSuffix(output, p.mark) {
+		return jobDone
+	}
+	return result
 }
 
 // markScript runs the server, and then prints the line that formatEnd returns. Its arguments are
@@ -68,6 +85,7 @@ func newDataReader(o Options, redoLogDir, purpose string, p helperProgram) dataR
 		command = append(command, escapeDollar(word))
 	}
 	p.command = slices.Concat(command, o.command(), p.command)
+	p.mark = " " + name + "\n" // as after a run that outlasts its action, the caller then looks for the position or the view
 	return dataReader{p, name}
 }
 
@@ -95,7 +113,7 @@ func creationProgram(o Options, c mariadb.Config) helperProgram {
 	}
 	// Without wsrep_on=OFF each node would create a history of its own.
 	command = append(command, "--datadir="+escapeDollar(c.Datadir), "--user="+c.User, "--wsrep-on=OFF")
-	return helperProgram{description: "Create the system tables of the Galera node", command: command}
+	return newMarkedProgram("Create the system tables of the Galera node", command)
 }
 
 // command returns the server's command line for a helper run, without the options for a member of a
@@ -136,7 +154,7 @@ func forgetRun(err error) error {
 // finishedRun returns the log of an earlier run that has outlasted its action. found is false if there is none, if the run
 // has not ended, or if the data have changed since.
 func (h Helper) finishedRun(ctx context.Context, r dataReader) (log string, found bool) {
-	output, log, err := helperResult(jobDone)
+	output, log, err := r.readResult(jobDone)
 	if err != nil {
 		return "", false
 	}
@@ -195,10 +213,7 @@ func (s *Service) runHelper(wait context.Context, options Options, p helperProgr
 	if err != nil {
 		return "", "", fmt.Errorf("%w: %w", ErrStillRunning, err)
 	}
-	if result == jobEnded { // systemd has unloaded the unit, so only the output counts, as for a run that outlasts its action
-		result = jobDone
-	}
-	return helperResult(result)
+	return p.readResult(result)
 }
 
 // unitProperties returns the properties of the transient unit that runs the program like
@@ -229,16 +244,16 @@ func (p helperProgram) unitProperties(u unit, options Options) []dbus.Property {
 	}, p.properties...)
 }
 
-// helperResult returns the output and the log of the program that ran in helperUnit, also if the
+// readResult returns the output and the log of the program that ran in helperUnit, also if the
 // program failed. result is the result of systemd's start job for the unit; every result but
 // "done" is an error.
-func helperResult(result string) (output, log string, err error) {
+func (p helperProgram) readResult(result string) (output, log string, err error) {
 	out, outErr := os.ReadFile(helperOutput)
 	errors, logErr := os.ReadFile(helperLog)
 	if outErr != nil || logErr != nil {
 		return "", "", fmt.Errorf("read the output of %s: %w, %w", helperUnit, outErr, logErr)
 	}
-	if result != jobDone {
+	if p.judge(result, string(out)) != jobDone {
 		return string(out), string(errors), fmt.Errorf("%s failed (systemd job result: %s); see %s", helperUnit, result, helperLog)
 	}
 	return string(out), string(errors), nil

@@ -5,11 +5,13 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"holdfast/agents/internal/disk"
+	"holdfast/internal/mariadb"
 )
 
 // A recovery run can outlast its action. A later action uses its result if the output shows that the run has
@@ -21,11 +23,11 @@ func TestOutputOfRecovery(t *testing.T) {
 		t.Fatal(err)
 	}
 	options := Options{Binary: "/bin/false", Args: []string{"--init-connect=$x"}}
-	command := recoveryProgram(options, dir).command
-	for i, word := range command {
-		command[i] = strings.ReplaceAll(word, "$$", "$") // as systemd does
+	p := recoveryProgram(options, dir).helperProgram
+	out, err := runProgram(t, p)
+	if p.judge(jobEnded, string(out)) != jobDone || p.judge(jobEnded, "") == jobDone {
+		t.Errorf("without the signal of the job, the output %q does not decide", out)
 	}
-	out, err := exec.CommandContext(t.Context(), command[0], command[1:]...).Output()
 	if want := recoveryProgram(options, dir).formatEnd(lastWrite); string(out) != want {
 		t.Errorf("the output is %q, want %q", out, want)
 	}
@@ -40,6 +42,26 @@ func TestOutputOfRecovery(t *testing.T) {
 	} {
 		if strings.HasSuffix(string(out), other) {
 			t.Errorf("%s: the result would be used", name)
+		}
+	}
+}
+
+func runProgram(t *testing.T, p helperProgram) ([]byte, error) {
+	t.Helper()
+	var command []string
+	for _, word := range p.command {
+		command = append(command, strings.ReplaceAll(word, "$$", "$")) // as systemd does
+	}
+	return exec.CommandContext(t.Context(), command[0], command[1:]...).Output()
+}
+
+func TestLostSignalIsNoSuccess(t *testing.T) {
+	for script, want := range map[string]string{"echo OK": jobDone, "echo OK; exit 1": jobEnded, "kill -KILL $$": jobEnded} {
+		p := creationProgram(Options{}, mariadb.Config{})
+		p.command = append(p.command[:slices.Index(p.command, installer)], "sh", "-c", escapeDollar(script))
+		out, err := runProgram(t, p)
+		if got := p.judge(jobEnded, string(out)); got != want || (err == nil) != (want == jobDone) {
+			t.Errorf("%s: the result is %s with the error %v, want %s", script, got, err, want)
 		}
 	}
 }
