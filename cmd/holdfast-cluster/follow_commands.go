@@ -132,6 +132,8 @@ done, but COMMAND or the last comparison has failed.`,
 	var peers []string
 	c.Flags().StringArrayVar(&peers, "peer-login", nil,
 		"The option file `LOGIN` is for another node of the old Galera cluster. Repeat the option for each node.")
+	c.Flags().StringArrayVar(&o.Absent, "absent-node", nil,
+		"`ADDRESS` in wsrep_cluster_address of the old cluster needs no login, such as that of a node that is gone for good. Repeatable.")
 	c.Flags().BoolVar(&o.DryRun, "dry-run", false, "Only compare. The old server writes on.")
 	c.Flags().BoolVar(&o.AcceptLoss, "accept-loss", false, "Switch although the cluster differs, and list the differences.")
 	c.Flags().StringVar(&then, "then", "", "Run the shell command `COMMAND` as soon as the applications can use the cluster.")

@@ -14,8 +14,11 @@ func (s *Server) StartPeer(t testing.TB, number int, lines ...string) *Server {
 	t.Helper()
 	peer, port := &Server{Directory: Directory(t)}, 4567+100*number
 	run(t, nil, "install", "-d", "-o", "mysql", "-g", "mysql", peer.Directory, peer.Directory+"/data", peer.Directory+"/logs")
-	peer.Configure(t, append(lines, fmt.Sprintf("port = %d\nwsrep_node_address = 127.0.0.1:%d\nwsrep_provider_options = gcache.size=8M;base_port=%[2]d", 3306+number, port),
-		"wsrep_cluster_address = gcomm://127.0.0.1:4567", "wsrep_sst_method = rsync")...)
+	peer.Configure(t, append([]string{
+		fmt.Sprintf("port = %d\nwsrep_node_address = 127.0.0.1:%d", 3306+number, port),
+		fmt.Sprint("wsrep_provider_options = gcache.size=8M;base_port=", port),
+		"wsrep_cluster_address = gcomm://127.0.0.1:4567", "wsrep_sst_method = rsync",
+	}, lines...)...)
 	pid, err := os.ReadFile(s.Query(t, "SELECT @@pid_file"))
 	if err != nil {
 		t.Fatal(err)

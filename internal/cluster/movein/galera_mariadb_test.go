@@ -27,6 +27,9 @@ type galeraMove struct {
 	last  atomic.Int64 // the ID of the last write
 }
 
+// lostNode is in wsrep_cluster_address of the old cluster, but never runs.
+const lostNode = "127.0.0.1:4767"
+
 // TestFollowingGalera is one move. Each step uses the servers as the step before has left them.
 func TestFollowingGalera(t *testing.T) {
 	m := &galeraMove{}
@@ -34,7 +37,7 @@ func TestFollowingGalera(t *testing.T) {
 	m.other = mariadbtest.Start(t, "wsrep_node_name = other", "wsrep_provider_options = gcache.size=32M;pc.weight=2", "event_scheduler = ON")
 	m.other.Query(t, `DELETE FROM mysql.proxies_priv; CREATE DATABASE shop; CREATE TABLE shop.orders (id INT PRIMARY KEY);
 		CREATE USER app@localhost; GRANT ALL ON *.* TO app@localhost`)
-	m.old = m.other.StartPeer(t, 1, "wsrep_node_name = read")
+	m.old = m.other.StartPeer(t, 1, "wsrep_node_name = read", "wsrep_cluster_address = gcomm://127.0.0.1:4567,127.0.0.1:4667,"+lostNode)
 	m.cluster = mariadbtest.Start(t, mariadbtest.StrictMode, "skip_name_resolve")
 	m.peer, m.login = m.cluster, m.old.Directory+"/my.cnf"
 	for _, step := range []struct {
@@ -43,6 +46,7 @@ func TestFollowingGalera(t *testing.T) {
 	}{
 		{"restart", m.testRestart},
 		{"wrong logins", m.testWrongLogins},
+		{"dry runs", m.testDryRuns},
 		{"switch", m.testGaleraSwitch},
 		{"gaps", m.testGaps},
 	} {
@@ -142,10 +146,27 @@ func (m *galeraMove) testWrongLogins(t *testing.T) {
 	m.old.Query(t, "SET wsrep_sync_wait = 1; SELECT 1 FROM shop.orders LIMIT 0")
 }
 
+func (m *galeraMove) testDryRuns(t *testing.T) {
+	o := m.options(t)
+	o.Peers, o.Absent, o.DryRun = []oldserver.Server{m.server(t, m.other)}, []string{lostNode}, true
+	m.other.Query(t, "SET wsrep_on = OFF; CREATE USER stray")
+	_, err := cutover.Switch(t.Context(), o)
+	checkError(t, err, "only on a peer of the old server: 'stray'@'%';")
+	m.other.Query(t, "SET wsrep_on = OFF; DROP USER stray; ALTER EVENT shop.nightly DISABLE ON SLAVE")
+	result, err := cutover.Switch(t.Context(), o)
+	if len(result.Differences) != 1 || !strings.Contains(result.Differences[0], "ALTER EVENT `shop`.`nightly` ENABLE") || err == nil {
+		t.Errorf("an event without its node gives %q, %v", result.Differences, err)
+	}
+	m.other.Query(t, "SET wsrep_on = OFF; ALTER EVENT shop.nightly ENABLE")
+	o.Absent = nil
+	_, err = cutover.Switch(t.Context(), o)
+	checkError(t, err, "names 3 nodes")
+}
+
 func (m *galeraMove) testGaleraSwitch(t *testing.T) {
 	stop := m.writeOn(t, m.old, m.other, m.old, m.other)
 	o := m.options(t)
-	o.Peers = []oldserver.Server{m.server(t, m.other)}
+	o.Peers, o.Absent = []oldserver.Server{m.server(t, m.other)}, []string{lostNode}
 	// The first switch fails while all nodes are locked.
 	o.Cluster = m.cluster.Intercept(t, func(data []byte) {
 		if at := bytes.Index(data, []byte("CREATE OR REPLACE")); at >= 0 {

@@ -20,6 +20,7 @@ import (
 type Options struct {
 	follow.Follower
 	Peers      []oldserver.Server // the other nodes, if the old server is a Galera node
+	Absent     []string           // the addresses in its wsrep_cluster_address that need no login
 	DryRun     bool               // only compare
 	AcceptLoss bool
 	// PauseBudget is the time for which the pause compares tables again. The others are compared again after it.
@@ -106,6 +107,9 @@ func Switch(ctx context.Context, o Options) (Result, error) {
 // run has the three comparisons: before, in and after the pause.
 func (c *cutover) run(ctx context.Context) error {
 	const unchanged = "%w; nothing was switched"
+	if err := c.findOrphanedEvents(ctx); err != nil {
+		return fmt.Errorf(unchanged, err)
+	}
 	if err := c.compareFirst(ctx); err != nil {
 		return fmt.Errorf(unchanged, err)
 	}

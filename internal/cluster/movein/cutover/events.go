@@ -41,6 +41,29 @@ func (c *cutover) copyEvents(ctx context.Context, mayRun bool) error {
 	return nil
 }
 
+// findOrphanedEvents adds a difference for each event that no old server has enabled or disabled. Only the node that has
+// created an event knows whether it should run, so it would arrive disabled.
+func (c *cutover) findOrphanedEvents(ctx context.Context) error {
+	isOwned := map[sqltext.TableName]bool{}
+	for _, conn := range c.nodes() {
+		rows, err := conn.Query(ctx, "SELECT db, name, status FROM mysql.event")
+		if err != nil {
+			return fmt.Errorf("list the events of the old server: %w", err)
+		}
+		for _, row := range rows {
+			name := sqltext.TableName{Database: row[0], Table: row[1]}
+			isOwned[name] = isOwned[name] || row[2] != "SLAVESIDE_DISABLED"
+		}
+	}
+	for name, hasOwner := range isOwned {
+		if !hasOwner && !dump.IsSystemDatabase(name.Database) {
+			c.addDifferences(fmt.Sprintf("the event %s is SLAVESIDE_DISABLED on each old server, so it would not run in the cluster; "+
+				"on the old server, run ALTER EVENT %s ENABLE, or DISABLE if it must not run", name, name.Quoted()))
+		}
+	}
+	return nil
+}
+
 // findEventNode returns the old server that has the status of an event. Galera enables it only on the node that has created it.
 func (c *cutover) findEventNode(ctx context.Context, name sqltext.TableName) (*mariadb.Conn, error) {
 	for _, conn := range c.peers {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"holdfast/internal/cluster/movein/oldserver"
 	"holdfast/internal/mariadb"
@@ -44,7 +45,55 @@ func (c *cutover) connectPeers(ctx context.Context) error {
 		}
 		c.peers, c.members = append(c.peers, conn), append(c.members, id)
 	}
-	return oldserver.CheckMembers(ctx, c.control, c.members)
+	if err := oldserver.CheckMembers(ctx, c.control, c.members); err != nil {
+		return err
+	}
+	addresses, err := c.readOnNodes(ctx, "@@wsrep_cluster_address")
+	if err != nil {
+		return fmt.Errorf("list the nodes of the old cluster: %w", err)
+	}
+	if err := oldserver.CheckAddresses(addresses, c.Absent); err != nil {
+		return err
+	}
+	logins, err := c.readOnNodes(ctx, "CURRENT_USER()")
+	if err != nil {
+		return fmt.Errorf("identify the accounts of the logins: %w", err)
+	}
+	return c.checkPeerAccounts(ctx, logins)
+}
+
+// checkPeerAccounts returns an error if a peer has an open account that the old server lacks or has locked, because the
+// switch locks those of the old server. Each node first applies what the cluster has committed.
+func (c *cutover) checkPeerAccounts(ctx context.Context, logins []string) error {
+	var onPeers, own []string
+	for _, conn := range c.nodes() {
+		onPeers = append(onPeers, own...)
+		err := oldserver.Sync(ctx, conn)
+		if err == nil {
+			own, err = readOpenAccounts(ctx, conn, logins)
+		}
+		if err != nil {
+			return fmt.Errorf("compare the accounts of the old nodes: %w", err)
+		}
+	}
+	onPeers = slices.DeleteFunc(onPeers, func(account string) bool { return slices.Contains(own, account) })
+	if len(onPeers) > 0 {
+		return fmt.Errorf("these accounts are open only on a peer of the old server: %s; lock them there after "+
+			"SET wsrep_on = OFF, tx_read_only = OFF", strings.Join(slices.Compact(slices.Sorted(slices.Values(onPeers))), ", "))
+	}
+	return nil
+}
+
+// readOnNodes returns the value of an expression on each of [cutover.nodes].
+func (c *cutover) readOnNodes(ctx context.Context, expression string) (values []string, err error) {
+	for _, conn := range c.nodes() {
+		rows, err := conn.Query(ctx, "SELECT "+expression)
+		if err != nil {
+			return nil, err
+		}
+		values = append(values, rows[0][0])
+	}
+	return values, nil
 }
 
 // nodes returns a session of each old server. The one whose log is read comes last.

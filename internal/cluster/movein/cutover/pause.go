@@ -117,13 +117,13 @@ func (c *cutover) compareLocked(ctx context.Context, t *follow.Turn) (last oldse
 // and only a locked account outlasts a restart. The servers are locked again at the end.
 func (c *cutover) closeOldServer(ctx context.Context, t *follow.Turn) error {
 	closing, reopen := "SET GLOBAL read_only = ON, GLOBAL tx_read_only = ON", "SET GLOBAL read_only = OFF, GLOBAL tx_read_only = OFF"
-	var logins, schedulers []string
-	for _, conn := range c.nodes() {
-		rows, err := conn.Query(ctx, "SELECT CURRENT_USER(), @@event_scheduler")
-		if err != nil {
-			return err
-		}
-		logins, schedulers = append(logins, rows[0][0]), append(schedulers, rows[0][1])
+	logins, err := c.readOnNodes(ctx, "CURRENT_USER()")
+	if err != nil {
+		return err
+	}
+	schedulers, err := c.readOnNodes(ctx, "@@event_scheduler")
+	if err != nil {
+		return err
 	}
 	if slices.Contains(schedulers, "ON") {
 		reopen += reopenScheduler
@@ -166,8 +166,8 @@ func (c *cutover) closeOldServer(ctx context.Context, t *follow.Turn) error {
 	if err := c.control.Exec(ctx, append([]string{"SET sql_log_bin = 0"}, statements...)...); err != nil {
 		return err
 	}
-	for _, conn := range c.peers {
-		if err := checkLocked(ctx, conn, logins); err != nil {
+	if c.members != nil { // this also waits until each peer has applied the lock
+		if err := c.checkPeerAccounts(ctx, logins); err != nil {
 			return err
 		}
 	}
@@ -189,19 +189,6 @@ func readOpenAccounts(ctx context.Context, conn *mariadb.Conn, logins []string) 
 		}
 	}
 	return accounts, err
-}
-
-// checkLocked waits until a peer has applied the lock of the accounts, and returns an error if it has more of them.
-func checkLocked(ctx context.Context, peer *mariadb.Conn, logins []string) error {
-	if err := oldserver.Sync(ctx, peer); err != nil {
-		return err
-	}
-	open, err := readOpenAccounts(ctx, peer, logins)
-	if len(open) > 0 {
-		return fmt.Errorf("only a peer of the old server has the accounts %s; lock them there after SET wsrep_on = OFF, tx_read_only = OFF",
-			strings.Join(open, ", "))
-	}
-	return err
 }
 
 // endSessions ends the sessions of the clients of one old server.

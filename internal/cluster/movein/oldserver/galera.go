@@ -137,7 +137,7 @@ func checkMembers(members []Member, ids []string) error {
 	}
 	if len(missing) > 0 {
 		return fmt.Errorf("no login leads to these nodes of the old cluster: %s; add --peer-login for each, with the node's own address, "+
-			"or stop them for good", strings.Join(missing, ", "))
+			"or stop them for good and add --absent-node", strings.Join(missing, ", "))
 	}
 	for _, id := range ids {
 		if !slices.ContainsFunc(members, func(m Member) bool { return m.ID == id }) {
@@ -145,4 +145,28 @@ func checkMembers(members []Member, ids []string) error {
 		}
 	}
 	return nil
+}
+
+// CheckAddresses returns an error if the values of wsrep_cluster_address, one of each running server, name more nodes than those.
+// A node that is down or cut off is no member, but can come back writable. absent has the addresses that do not count.
+func CheckAddresses(values, absent []string) error {
+	named, excused := parseAddresses(values), parseAddresses(absent)
+	named = slices.DeleteFunc(named, func(address string) bool { return slices.Contains(excused, address) })
+	if len(named) <= len(values) {
+		return nil
+	}
+	return fmt.Errorf("wsrep_cluster_address of the old cluster names %d nodes (%s), but it has %d running servers, and a node that returns "+
+		"could accept writes; start each missing node and add its --peer-login, or add --absent-node for each address of a node "+
+		"that is gone for good, of an arbitrator, or of a node that is named twice", len(named), strings.Join(named, ", "), len(values))
+}
+
+// parseAddresses returns the distinct addresses in some values of wsrep_cluster_address, without Galera's default port.
+func parseAddresses(values []string) (addresses []string) {
+	for _, value := range values {
+		list, _, _ := strings.Cut(strings.ReplaceAll(strings.ToLower(value), "gcomm://", ""), "?")
+		for address := range strings.FieldsSeq(strings.ReplaceAll(list, ",", " ")) {
+			addresses = append(addresses, strings.TrimSuffix(address, ":4567"))
+		}
+	}
+	return slices.Compact(slices.Sorted(slices.Values(addresses)))
 }

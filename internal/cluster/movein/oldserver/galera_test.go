@@ -40,6 +40,23 @@ func TestMembers(t *testing.T) {
 	}
 }
 
+func TestAddresses(t *testing.T) {
+	for _, c := range []struct{ values, absent, want string }{
+		{"gcomm://", "", "<nil>"},
+		{"gcomm://a,b|gcomm://B:4567, a,?pc.wait_prim=no", "", "<nil>"},
+		{"gcomm://a,b,c|gcomm://", "", "3 nodes (a, b, c), but it has 2"},
+		{"gcomm://b,c|gcomm://a,c", "", "3 nodes (a, b, c)"},
+		{"gcomm://[::1]:4567,[::1]:4667", "", "2 nodes ([::1], [::1]:4667)"},
+		{"gcomm://a,b,c|gcomm://a,b,c", "C:4567", "<nil>"},
+		{"gcomm://a,b,c|gcomm://a,b,c", "d", "3 nodes"},
+		{"gcomm://a,b,c", "c", "2 nodes (a, b)"},
+	} {
+		if err := CheckAddresses(strings.Split(c.values, "|"), strings.Fields(c.absent)); !strings.Contains(fmt.Sprint(err), c.want) {
+			t.Errorf("%+v: got %v", c, err)
+		}
+	}
+}
+
 // rawEvent returns an event without a checksum.
 func rawEvent(kind byte, end uint32, body string) []byte {
 	raw := append(make([]byte, headerSize), body...)
