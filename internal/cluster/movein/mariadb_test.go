@@ -157,10 +157,17 @@ func (s servers) testPlainDumps(t *testing.T) {
 	s.refuse(t, s.dump(t, "--all-databases"), "late@%; dump with --system=users", "shop.late; dump with --routines", "time zones")
 }
 
+// exactSample returns a sample without the FLOAT that its dump may have rounded, which an import refuses.
+func exactSample(t *testing.T, name string) string {
+	t.Helper()
+	return strings.Replace(sample(t, name), ",3.14159)", ",3.14)", 1)
+}
+
 func (s servers) testOtherFiles(t *testing.T) {
+	s.refuse(t, sample(t, "mysql8.sql"), "rounded to six digits: sample.words.weight")
 	for _, name := range []string{"phpmyadmin.sql", "script.sql", "mysql57.sql", "mysql8.sql"} {
 		t.Run(name, func(t *testing.T) {
-			text := sample(t, name)
+			text := exactSample(t, name)
 			// MariaDB itself knows neither the GTIDs of MySQL nor, in 10.11, its collations.
 			plain := regexp.MustCompile(`SET @@GLOBAL.GTID_PURGED.*`).ReplaceAllString(text, "")
 			plain = regexp.MustCompile(`utf8mb4_\w*0900_a._c.|utf8mb4_0900_bin DEF`).ReplaceAllStringFunc(plain, func(old string) string {
@@ -215,7 +222,7 @@ func (s servers) testAcceptedLosses(t *testing.T) {
 }
 
 func (s servers) testChangedValues(t *testing.T) {
-	text := strings.Replace(sample(t, "mysql8.sql"), "`word` varchar(40)", "`word` varchar(40) CHARACTER SET utf8mb3", 1)
+	text := strings.Replace(exactSample(t, "mysql8.sql"), "`word` varchar(40)", "`word` varchar(40) CHARACTER SET utf8mb3", 1)
 	text = strings.NewReplacer("'😢'", "'b😢'", "'a '", "'c'", " collate utf8mb4_0900_ai_ci", "").Replace(text)
 	result, err := s.load(t, text, Options{Replace: true})
 	if !errors.Is(err, ErrChangedValues) || !strings.Contains(strings.Join(result.Losses, ""), "Incorrect string value") {
