@@ -155,9 +155,10 @@ func CheckAddresses(values, absent []string) error {
 	if len(named) <= len(values) {
 		return nil
 	}
-	return fmt.Errorf("wsrep_cluster_address of the old cluster names %d nodes (%s), but it has %d running servers, and a node that returns "+
-		"could accept writes; start each missing node and add its --peer-login, or add --absent-node for each address of a node "+
-		"that is gone for good, of an arbitrator, or of a node that is named twice", len(named), strings.Join(named, ", "), len(values))
+	return fmt.Errorf("wsrep_cluster_address of the old cluster names %d nodes (%s), but it has %d running servers, "+
+		"and a node that returns could accept writes; start each missing node and add its --peer-login, or add --absent-node "+
+		"for each address of a node that is gone for good, of an arbitrator, or of a node that is named twice",
+		len(named), strings.Join(named, ", "), len(values))
 }
 
 // parseAddresses returns the distinct addresses in some values of wsrep_cluster_address, without Galera's default port.
