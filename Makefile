@@ -115,7 +115,8 @@ CROSS = $(filter-out $(shell dpkg --print-architecture),amd64 arm64)
 
 .PHONY: repository repository-packages repository-test
 repository: repository-packages ## build a signed apt repository in build/repository; REPOSITORY_URL=https://..., SIGNING_KEY=name
-	@go run ./packaging/repository --key "$${SIGNING_KEY:-}" --url "$${REPOSITORY_URL:-}" $(REPOSITORY) build/deb/*.deb build/deb-cross/*.deb
+	@go run ./packaging/repository --key "$${SIGNING_KEY:-}" --url "$${REPOSITORY_URL:-}" \
+		$(REPOSITORY) build/deb/*.deb build/deb-cross/*.deb
 repository-packages: deb
 	@packaging/preflight repository
 	echo "Building the packages for $(CROSS); the first build takes some minutes"

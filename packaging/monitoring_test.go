@@ -164,7 +164,9 @@ func TestDashboardShowsTheWorstCluster(t *testing.T) {
 	}
 	var input, queries []object
 	add := func(metric, node, value string) {
-		input = append(input, object{"series": fmt.Sprintf(`%s{job="holdfast",cluster=%q,instance=%q}`, metric, node[:1], node), "values": value})
+		input = append(input, object{
+			"series": fmt.Sprintf(`%s{job="holdfast",cluster=%q,instance=%q}`, metric, node[:1], node), "values": value,
+		})
 	}
 	for node, value := range map[string]string{"a1": "1", "a2": "1", "b1": "1", "c1": "0"} {
 		add("up", node, value)

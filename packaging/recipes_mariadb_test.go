@@ -56,7 +56,8 @@ func TestExporterRecipe(t *testing.T) {
 	}
 	listener.Close()
 	exporter := exec.CommandContext(t.Context(), "sh", "-ec", ". "+dir+`/prometheus-mysqld-exporter
-		exec setpriv --reuid=prometheus --regid=prometheus --clear-groups prometheus-mysqld-exporter $ARGS --web.listen-address=`+listener.Addr().String())
+		exec setpriv --reuid=prometheus --regid=prometheus --clear-groups prometheus-mysqld-exporter $ARGS --web.listen-address=`+
+		listener.Addr().String())
 	exporter.Stderr = t.Output()
 	if err := exporter.Start(); err != nil {
 		t.Fatal(err)
@@ -69,7 +70,9 @@ func TestExporterRecipe(t *testing.T) {
 			response.Body.Close()
 		}
 	}
-	for _, line := range []string{"mysql_up 1", "mysql_global_status_wsrep_ready ", "mysql_global_variables_max_connections ", "mysql_info_schema_innodb_cmp"} {
+	for _, line := range []string{
+		"mysql_up 1", "mysql_global_status_wsrep_ready ", "mysql_global_variables_max_connections ", "mysql_info_schema_innodb_cmp",
+	} {
 		if !strings.Contains(string(page), "\n"+line) {
 			t.Errorf("the metrics lack %q", line)
 		}

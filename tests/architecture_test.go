@@ -23,7 +23,8 @@ const module = "holdfast/"
 // layers lists the shared packages from the bottom up. A name includes the packages below it. A package may import its
 // own layer and the lower ones.
 var layers = [][]string{
-	{"ocf", "cib", "packaging", "internal/program", "internal/proc", "internal/atomicfile", "internal/flock", "internal/stall", "internal/account", "internal/settings", "internal/sqltext", "internal/cli",
+	{"ocf", "cib", "packaging", "internal/program", "internal/proc", "internal/atomicfile", "internal/flock", "internal/stall",
+		"internal/account", "internal/settings", "internal/sqltext", "internal/cli",
 		"internal/watchdog"},
 	{"internal/wsrep", "internal/fitness", "internal/link", "internal/bootstrap", "internal/nodestate", "internal/findings",
 		"internal/verdict", "internal/slo", "internal/certificate", "internal/commitmark", "internal/movesignal", "internal/gtid",

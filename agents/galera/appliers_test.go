@@ -60,7 +60,8 @@ func TestOneApplierAfterErrorOfParallelAppliers(t *testing.T) {
 func TestDataAreBlamedWithOneApplier(t *testing.T) {
 	s, n := outvote(t)
 	n.orderError, n.appliers = 1452, 1
-	if _, reason := s.runAction("db3", "monitor", inPromotedRole); !strings.Contains(reason, "its data differed") || len(s.properties) > 0 {
+	if _, reason := s.runAction("db3", "monitor", inPromotedRole); !strings.Contains(reason, "its data differed") ||
+		len(s.properties) > 0 {
 		t.Errorf("monitor: %s; properties: %v", reason, s.properties)
 	}
 }

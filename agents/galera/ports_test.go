@@ -29,7 +29,9 @@ func (f fakeNetwork) TestOwn(_ context.Context, _ string, targets []ports.Target
 
 func (f fakeNetwork) Connect(node string, targets []ports.Target) (outcomes []ports.Outcome) {
 	for _, t := range targets {
-		outcomes = append(outcomes, ports.Outcome{From: node, Target: t, IsOpen: !f.n.s.closed[fmt.Sprint(node, " ", t.Node, " ", t.Port)]})
+		outcomes = append(outcomes, ports.Outcome{
+			From: node, Target: t, IsOpen: !f.n.s.closed[fmt.Sprint(node, " ", t.Node, " ", t.Port)],
+		})
 	}
 	return outcomes
 }
@@ -83,11 +85,14 @@ func TestDonorEndsBlockedJoin(t *testing.T) {
 	for _, pause := range []time.Duration{5 * time.Second, 10 * time.Second, 20 * time.Second} {
 		donor.status = synced("100")
 		donor.status.State = mariadb.StateDonor
-		donor.transfers = []transfer.Connection{{Host: "db3", Peer: netip.MustParseAddrPort("192.0.2.3:4568"), IsIST: true, IsConnecting: true, Timeouts: 1}}
+		donor.transfers = []transfer.Connection{{
+			Host: "db3", Peer: netip.MustParseAddrPort("192.0.2.3:4568"), IsIST: true, IsConnecting: true, Timeouts: 1,
+		}}
 		if s.runPromotedMonitor("db2"); !n.running || len(donor.transfers) > 0 {
 			t.Fatalf("the donor still has %v:\n%s", donor.transfers, s)
 		}
-		if code, reason := s.runAction("db3", "monitor"); code != ocf.Success || n.running || !strings.Contains(reason, "4568 of db3 is closed for db2") {
+		if code, reason := s.runAction("db3", "monitor"); code != ocf.Success || n.running ||
+			!strings.Contains(reason, "4568 of db3 is closed for db2") {
 			t.Fatalf("monitor: %v %q:\n%s", code, reason, s)
 		}
 		ended := s.now

@@ -182,7 +182,8 @@ func (s *service) applyPlacement(ctx context.Context, p placement) {
 	})
 	for _, r := range p.changeable() {
 		if !slices.ContainsFunc(s.addresses, func(f *floatingIP) bool { return f.Equal(r) }) {
-			s.addresses = append(s.addresses, &floatingIP{Resource: r, system: s.system, directory: s.directory, memory: s.saved.Memories[r.ID]})
+			s.addresses = append(s.addresses,
+				&floatingIP{Resource: r, system: s.system, directory: s.directory, memory: s.saved.Memories[r.ID]})
 		}
 	}
 }

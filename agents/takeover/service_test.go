@@ -62,7 +62,8 @@ func TestLoopAfterDelay(t *testing.T) {
 		{"address arrives after a crash and an exclusion", "db1",
 			func(n *fakeNode) { n.kill(); n.launch(); exclude(n); n.moveTo("db2") }, "", decide.Started},
 		{"address arrives after a crash", "db1", func(n *fakeNode) { n.kill(); n.launch(); n.moveTo("db2") }, "", decide.Started},
-		{"address returns", "db2", func(n *fakeNode) { n.announceLease(); exclude(n); n.moveTo("db1"); n.moveTo("db2") }, "", decide.Started},
+		{"address returns", "db2", func(n *fakeNode) { n.announceLease(); exclude(n); n.moveTo("db1"); n.moveTo("db2") },
+			"", decide.Started},
 		{"address has left", "db2", func(n *fakeNode) { exclude(n); n.moveTo("db1") }, "", decide.Absent},
 		{"outage of the whole network", "db2", func(n *fakeNode) { n.isolate(); n.join() }, "", decide.Started},
 		{"holder has returned", "db1", func(n *fakeNode) { n.loseDB1(); n.join() }, "", decide.Absent},
@@ -91,7 +92,8 @@ func TestLoopAfterDelay(t *testing.T) {
 				test.meanwhile(n)
 				delay.end(n)
 				n.pass(3 * tick)
-				if n.actions = slices.Compact(n.actions); len(n.actions) > 0 && n.actions[len(n.actions)-1] == "gate" { // only after a removal
+				if n.actions = slices.Compact(n.actions); len(n.actions) > 0 && n.actions[len(n.actions)-1] == "gate" {
+					// only after a removal
 					n.actions = n.actions[:len(n.actions)-1]
 				}
 				n.check(test.removal, test.address)
@@ -202,7 +204,9 @@ func TestMarkFollowsAllEarlierViews(t *testing.T) {
 }
 
 func TestFitnessWatchesAllDisks(t *testing.T) {
-	variables := map[string]string{"datadir": "/data/", "log_bin_basename": "/logs/bin", "innodb_undo_directory": "./undo", "tmpdir": "/a:/b"}
+	variables := map[string]string{
+		"datadir": "/data/", "log_bin_basename": "/logs/bin", "innodb_undo_directory": "./undo", "tmpdir": "/a:/b",
+	}
 	var got []string
 	for _, d := range writtenDirectories(func(name string) string { return variables[name] }) {
 		got = append(got, d.Path)

@@ -84,7 +84,8 @@ func TestOutagesOfAnOpenIncidentCountOnce(t *testing.T) {
 	at := incident.Point{At: time.Date(2026, 11, 23, 12, 0, 0, 0, time.UTC)}
 	s, r := New("1"), incident.Record{ID: "a", Begin: at, Open: true}
 	for want := 1.0; want <= 4; want++ {
-		r.Interruptions = append(r.Interruptions, incident.Interruption{From: at, Address: at, To: at}, incident.Interruption{From: at, To: at})
+		r.Interruptions = append(r.Interruptions,
+			incident.Interruption{From: at, Address: at, To: at}, incident.Interruption{From: at, To: at})
 		r.Open = want < 4
 		s.CountRecord(r)
 		if s.CountRecord(r); s.outages[labels{"false"}] != want {

@@ -30,7 +30,8 @@ func (read Files) Cgroups(process, below string) []string {
 			continue
 		}
 		for _, controller := range []string{"", "memory", "cpu"} {
-			if controller == "" && system[0] == "cgroup2" || system[0] == "cgroup" && slices.Contains(strings.Split(system[2], ","), controller) {
+			if controller == "" && system[0] == "cgroup2" ||
+				system[0] == "cgroup" && slices.Contains(strings.Split(system[2], ","), controller) {
 				// A container may have mounted only its own part of the hierarchy.
 				for dir := path.Join("/", strings.TrimPrefix(roots[controller], mount[3]), below); dir != "/"; dir = path.Dir(dir) {
 					dirs = append(dirs, mount[4]+dir)

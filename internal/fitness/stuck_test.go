@@ -44,10 +44,12 @@ func TestStuckScenarios(t *testing.T) {
 		"an ALTER that waits for a client": {{long, alter(spends(func(e *Effort, _ time.Duration) { e.WaitsForClient = true })), waits}},
 		"the threads cannot be read":       {{long, alter(spends(func(e *Effort, _ time.Duration) { e.IsKnown = false })), waits}},
 		"a donor or a read lock":           {{long, alter(isDesynced, isDonor(false)), "usable desynced, usable schema-change"}},
-		"a donor whose transfer has ended": {{5 * s, alter(isDesynced, isDonor(true)), "usable desynced, usable schema-change, unfit stuck W R"}},
-		"no node is ahead":                 {{long, alter(peers(level, level)), waits}},
-		"only a stuck node is ahead":       {{long, alter(peers(at(Unfit, Stuck, 500), level)), waits}},
-		"an older agent runs a statement":  {{long, alter(peers(at(Usable, SchemaChange, 0), level)), waits}},
+		"a donor whose transfer has ended": {
+			{5 * s, alter(isDesynced, isDonor(true)), "usable desynced, usable schema-change, unfit stuck W R"},
+		},
+		"no node is ahead":                {{long, alter(peers(level, level)), waits}},
+		"only a stuck node is ahead":      {{long, alter(peers(at(Unfit, Stuck, 500), level)), waits}},
+		"an older agent runs a statement": {{long, alter(peers(at(Usable, SchemaChange, 0), level)), waits}},
 		"an older agent has caught up": {
 			{12 * s, alter(peers(at(Usable, FlowControl, 0), level)), waits},
 			{s, alter(peers(at(Usable, FlowControl, 0), level)), "usable schema-change, unfit stuck W R"},

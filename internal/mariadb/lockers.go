@@ -30,7 +30,8 @@ func (c *Local) EndLockers(ctx context.Context, isAllowed func() bool) (users []
 			_ = s.Exec("KILL CONNECTION " + id) // it may have ended; the next query shows that
 		}
 		for len(lockers) > 0 && err == nil {
-			lockers, err = s.Values("SELECT CAST(id AS CHAR), user FROM information_schema.processlist WHERE id IN (" + strings.Join(ids, ",") + ")")
+			lockers, err = s.Values("SELECT CAST(id AS CHAR), user FROM information_schema.processlist " +
+				"WHERE id IN (" + strings.Join(ids, ",") + ")")
 			time.Sleep(20 * time.Millisecond) // also at the end, for the commits that have waited
 		}
 		return err

@@ -105,7 +105,8 @@ func TestAll(ctx context.Context, targets []Target) Result {
 func (a asker) testAll(ctx context.Context, targets []Target) Result {
 	id := rand.Text()
 	r := a.collect(ctx, question{Test: id, Until: time.Now().Add(prepareTime), Listen: targets})
-	targets = slices.DeleteFunc(slices.Clone(targets), func(t Target) bool { return t.IsForTransfer() && !slices.Contains(r.Listening, t) })
+	targets = slices.DeleteFunc(slices.Clone(targets),
+		func(t Target) bool { return t.IsForTransfer() && !slices.Contains(r.Listening, t) })
 	r.Outcomes = a.collect(ctx, question{Test: id, Until: time.Now().Add(testTime), Connect: targets}).Outcomes
 	a.collect(ctx, question{Test: id, Until: time.Now().Add(testTime), Release: true})
 	return r

@@ -35,7 +35,8 @@ func TestPorts(t *testing.T) {
 		defer joiner.Close()
 		refusing, occupied := Target{"db1", "127.0.0.1", Replication}, Target{"db1", "127.0.0.1", SST}
 		r := nodes().testAll(t.Context(), []Target{ist, sst, refusing, occupied})
-		if !slices.Equal(r.Outcomes, []Outcome{{"db2", ist, true}, {"db2", refusing, false}}) || !slices.Equal(r.Occupied, []Target{occupied}) {
+		if !slices.Equal(r.Outcomes, []Outcome{{"db2", ist, true}, {"db2", refusing, false}}) ||
+			!slices.Equal(r.Occupied, []Target{occupied}) {
 			t.Errorf("got %+v", r)
 		}
 		// This also shows that the first test has released the port.

@@ -16,7 +16,8 @@ func TestOnlyALostRequestToSystemdIsRepeated(t *testing.T) {
 	}
 	t.Setenv("PATH", dir)
 	runs := []func(Program, context.Context) (string, error){
-		Program.Run, func(p Program, ctx context.Context) (string, error) { return Runner{}.Run(ctx, p) }, //nolint:revive // as Program.Run
+		Program.Run,
+		func(p Program, ctx context.Context) (string, error) { return Runner{}.Run(ctx, p) }, //nolint:revive // as Program.Run
 	}
 	for _, test := range []struct{ name, message, want string }{
 		{"systemctl", "Failed to get properties: Connection reset by peer", "active\n"},
@@ -25,7 +26,8 @@ func TestOnlyALostRequestToSystemdIsRepeated(t *testing.T) {
 		{"restic", "Connection refused", ""},
 	} {
 		for _, run := range runs {
-			if got, err := run(Tool(test.name, t.TempDir()+"/mark", test.message), t.Context()); got != test.want || (err == nil) != (got != "") {
+			if got, err := run(Tool(test.name, t.TempDir()+"/mark", test.message), t.Context()); got != test.want ||
+				(err == nil) != (got != "") {
 				t.Errorf("%s after %q: %q, %v; want %q", test.name, test.message, got, err, test.want)
 			}
 		}

@@ -16,7 +16,8 @@ func ClosedPortWarning(node, problem string) string {
 func OneApplierWarning(property, value string) string {
 	cause := property + " is set"
 	if f, ok := nodestate.ParseApplierFailure(value); ok {
-		cause = fmt.Sprintf("%s was outvoted at %s after the error %d, probably of parallel appliers", f.Node, f.Time.Format(time.RFC3339), f.Error)
+		cause = fmt.Sprintf("%s was outvoted at %s after the error %d, probably of parallel appliers",
+			f.Node, f.Time.Format(time.RFC3339), f.Error)
 	}
 	return "all servers use one applier, which is slower, because " + cause +
 		"; to return to wsrep_slave_threads of the option files, run: crm_attribute --delete --name " + property

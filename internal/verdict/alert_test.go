@@ -148,7 +148,8 @@ func lose3(a *alerting) { a.loseNode(3) }
 
 func quietScenarios() []alertScenario {
 	return []alertScenario{
-		{"a failover with a reboot", 0, both(when(10, 20, func(a *alerting) { a.freezeCorosync(); a.addressOn() }), when(20, 150, lose3)), nil},
+		{"a failover with a reboot", 0,
+			both(when(10, 20, func(a *alerting) { a.freezeCorosync(); a.addressOn() }), when(20, 150, lose3)), nil},
 		{"a failover without early takeover", 0, when(10, 24, func(a *alerting) { a.addressOn() }), nil},
 		{"a killed server every two minutes", 1200, func(a *alerting) {
 			if a.second%120 < 2 {
@@ -170,28 +171,38 @@ func quietScenarios() []alertScenario {
 }
 
 func problemScenarios() []alertScenario {
-	const away = "db1 ok>warning db3 does not serve: offline; the cluster may not survive the loss of another node: only 2 of 3 nodes are online."
+	const away = "db1 ok>warning db3 does not serve: offline; " +
+		"the cluster may not survive the loss of another node: only 2 of 3 nodes are online."
 	return []alertScenario{
 		{"an outage", 0, outage(func(*alerting) {}), []string{
-			"30 db1 ok>critical Clients cannot commit: no node has the floating IP.", "136 db1 critical>ok Solved: Clients cannot commit: no node has the floating IP.",
+			"30 db1 ok>critical Clients cannot commit: no node has the floating IP.",
+			"136 db1 critical>ok Solved: Clients cannot commit: no node has the floating IP.",
 		}},
-		{"a node stays away, and its return takes a while", 0, both(when(0, 300, lose3), when(300, 320, func(a *alerting) { a.stopServer(3, verdict.Starting) })),
+		{"a node stays away, and its return takes a while", 0,
+			both(when(0, 300, lose3), when(300, 320, func(a *alerting) { a.stopServer(3, verdict.Starting) })),
 			[]string{"183 " + away, "356 db1 warning>ok Solved: db3 does not serve: offline; the cluster"}},
 		{"a forgotten standby", 1900, func(a *alerting) { a.standby(3) }, []string{"1803 db1 ok>warning db3 does not serve: standby;"}},
 		{"a stuck change", 0, func(a *alerting) { a.standby(3); a.Change = verdict.Change{Action: "upgrade", Node: "db3"} },
 			[]string{"63 db1 ok>warning holdfast-cluster upgrade needs an operator."}},
-		{"planned work leads to an outage", 90, outage(func(a *alerting) { a.standby(3); a.Change = verdict.Change{Action: "upgrade", IsRunning: true} }),
+		{"planned work leads to an outage", 90,
+			outage(func(a *alerting) { a.standby(3); a.Change = verdict.Change{Action: "upgrade", IsRunning: true} }),
 			[]string{"30 db1 ok>critical"}},
-		{"another node is lost during planned work", 0, func(a *alerting) { a.Change = verdict.Change{Action: "upgrade", IsRunning: true}; lose3(a) },
+		{"another node is lost during planned work", 0,
+			func(a *alerting) { a.Change = verdict.Change{Action: "upgrade", IsRunning: true}; lose3(a) },
 			[]string{"183 " + away}},
 		{"a text with numbers", 0, when(0, 200, func(a *alerting) {
-			a.Problems = []string{fmt.Sprintf("db3 has waited %d %s for db1, because of %[1]d rows; wait", a.second, []string{"h", "days"}[a.second/100])}
+			a.Problems = []string{fmt.Sprintf("db3 has waited %d %s for db1, because of %[1]d rows; wait",
+				a.second, []string{"h", "days"}[a.second/100])}
 		}), []string{"63 db1 ok>warning db3 has waited 61 h for db1, because of 61 rows.", "236 db1 warning>ok Solved: db3 has waited"}},
 		{"a disk gets fuller", 0, func(a *alerting) { a.fillDisk(3, min(80+a.second/10, 99)) },
-			[]string{"18 db1 ok>warning the disk of /d on db3 is 81% full.", "170 db1 warning>warning the disk of /d on db3 is 96% full, so writes may stop soon."}},
-		{"a second problem ends first", 0, both(func(a *alerting) { a.fillDisk(1, 85) }, when(50, 150, func(a *alerting) { a.db(3).LinkProblem = "it loses packets" })),
-			[]string{"18 db1 ok>warning the disk", "115 db1 warning>warning db3: it loses packets. Still open: the disk", "186 db1 warning>warning Solved: db3: it loses packets. Still open: the disk"}},
-		{"the loss of a node does not solve its problem", 0, both(func(a *alerting) { a.fillDisk(3, 85) }, when(50, 200, lose3)), []string{"18 db1 ok>warning the disk"}},
+			[]string{"18 db1 ok>warning the disk of /d on db3 is 81% full.",
+				"170 db1 warning>warning the disk of /d on db3 is 96% full, so writes may stop soon."}},
+		{"a second problem ends first", 0,
+			both(func(a *alerting) { a.fillDisk(1, 85) }, when(50, 150, func(a *alerting) { a.db(3).LinkProblem = "it loses packets" })),
+			[]string{"18 db1 ok>warning the disk", "115 db1 warning>warning db3: it loses packets. Still open: the disk",
+				"186 db1 warning>warning Solved: db3: it loses packets. Still open: the disk"}},
+		{"the loss of a node does not solve its problem", 0, both(func(a *alerting) { a.fillDisk(3, 85) }, when(50, 200, lose3)),
+			[]string{"18 db1 ok>warning the disk"}},
 		{"an outage does not solve a warning", 0, both(when(0, 400, lose3), when(200, 300, func(a *alerting) { a.addressOn() })),
 			[]string{"183 " + away, "220 db1 warning>critical Clients cannot", "336 db1 critical>warning Solved: Clients cannot"}},
 		{"a failed fencing", 100, func(a *alerting) { a.lose(3, verdict.Unclean); a.off, a.db(3).HasFailedFencing = "3", true },
@@ -211,26 +222,37 @@ func problemScenarios() []alertScenario {
 
 func senderScenarios() []alertScenario {
 	return []alertScenario{
-		{"the sender is lost", 200, outage(when(50, 200, func(a *alerting) { a.loseNode(1) })), []string{"30 db1 ok>critical", "136 db2 critical>ok"}},
-		{"the sender is lost while it sends", 90, outage(when(29, 200, func(a *alerting) { a.off = "1" })), []string{"31 db2 ok>critical"}},
-		{"the sender misses the end", 0, outage(when(50, 160, func(a *alerting) { a.off = "1" })), []string{"30 db1 ok>critical", "136 db2 critical>ok"}},
-		{"all services restart", 0, outage(when(50, 51, func(a *alerting) { a.restarts = "123" })), []string{"30 db1 ok>critical", "136 db1 critical>ok"}},
-		{"all nodes are off at the end", 0, outage(when(50, 200, func(a *alerting) { a.off = "123" })), []string{"30 db1 ok>critical", "233 db1 critical>ok"}},
+		{"the sender is lost", 200, outage(when(50, 200, func(a *alerting) { a.loseNode(1) })),
+			[]string{"30 db1 ok>critical", "136 db2 critical>ok"}},
+		{"the sender is lost while it sends", 90, outage(when(29, 200, func(a *alerting) { a.off = "1" })),
+			[]string{"31 db2 ok>critical"}},
+		{"the sender misses the end", 0, outage(when(50, 160, func(a *alerting) { a.off = "1" })),
+			[]string{"30 db1 ok>critical", "136 db2 critical>ok"}},
+		{"all services restart", 0, outage(when(50, 51, func(a *alerting) { a.restarts = "123" })),
+			[]string{"30 db1 ok>critical", "136 db1 critical>ok"}},
+		{"all nodes are off at the end", 0, outage(when(50, 200, func(a *alerting) { a.off = "123" })),
+			[]string{"30 db1 ok>critical", "233 db1 critical>ok"}},
 		{"a command fails", 0, outage(func(a *alerting) { a.failing = "1" }), []string{"33 db2 ok>critical", "139 db2 critical>ok"}},
 		{"a command hangs", 0, outage(func(a *alerting) { a.hangs = "1" }), []string{"61 db2 ok>critical", "167 db2 critical>ok"}},
-		{"all commands fail at first", 0, outage(when(0, 50, func(a *alerting) { a.failing = "123" })), []string{"95 db1 ok>critical", "136 db1 critical>ok"}},
-		{"one node has a command", 0, outage(func(a *alerting) { a.noCommand = "12" }), []string{"30 db3 ok>critical", "136 db3 critical>ok"}},
+		{"all commands fail at first", 0, outage(when(0, 50, func(a *alerting) { a.failing = "123" })),
+			[]string{"95 db1 ok>critical", "136 db1 critical>ok"}},
+		{"one node has a command", 0, outage(func(a *alerting) { a.noCommand = "12" }),
+			[]string{"30 db3 ok>critical", "136 db3 critical>ok"}},
 		{"the command is set late", 90, outage(when(0, 60, func(a *alerting) { a.noCommand = "123" })), []string{"66 db1 ok>critical"}},
-		{"the command is removed for a while", 0, outage(when(50, 200, func(a *alerting) { a.noCommand = "123" })), []string{"30 db1 ok>critical"}},
+		{"the command is removed for a while", 0, outage(when(50, 200, func(a *alerting) { a.noCommand = "123" })),
+			[]string{"30 db1 ok>critical"}},
 		{"a node of 0.3", 0, outage(func(a *alerting) { a.older = "1" }), []string{"30 db2 ok>critical", "136 db2 critical>ok"}},
-		{"only the holder reaches itself", 0, when(10, 200, func(a *alerting) { a.firewall = "13" }), []string{"30 db1 ok>critical", "236 db1 critical>ok"}},
-		{"a node outside of the quorum reaches the service", 0, when(0, 300, func(a *alerting) { lose3(a); a.off, a.cut, a.isServedElsewhere = "", "3", true }),
+		{"only the holder reaches itself", 0, when(10, 200, func(a *alerting) { a.firewall = "13" }),
+			[]string{"30 db1 ok>critical", "236 db1 critical>ok"}},
+		{"a node outside of the quorum reaches the service", 0,
+			when(0, 300, func(a *alerting) { lose3(a); a.off, a.cut, a.isServedElsewhere = "", "3", true }),
 			[]string{"183 db1 ok>warning db3 does not serve", "336 db1 warning>ok"}},
 		{"a node is cut off from everything", 0, when(10, 100, func(a *alerting) { lose3(a); a.off, a.cut = "", "3" }),
 			[]string{"30 db3 ok>critical Clients cannot commit on the nodes that db3 reaches", "136 db1 critical>ok"}},
 		{"no node has quorum", 0, when(10, 100, func(a *alerting) { a.cut = "123" }),
 			[]string{"30 db1 ok>critical", "30 db2 ok>critical", "30 db3 ok>critical", "136 db1 critical>ok"}},
-		{"Pacemaker is silent on all nodes", 0, when(10, 200, func(a *alerting) { a.blind = "123" }), []string{"106 db1 ok>unknown It is unknown", "236 db1 unknown>ok"}},
+		{"Pacemaker is silent on all nodes", 0, when(10, 200, func(a *alerting) { a.blind = "123" }),
+			[]string{"106 db1 ok>unknown It is unknown", "236 db1 unknown>ok"}},
 	}
 }
 

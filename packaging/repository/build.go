@@ -199,7 +199,8 @@ func signSuite(ctx context.Context, directory string, key signingKey) error {
 	sign.Stdin = strings.NewReader(release)
 	signed, err := sign.Run(ctx)
 	if err != nil {
-		return fmt.Errorf("cannot sign with the key %s; if it has a passphrase, first run: export GPG_TTY=$(tty) (%w)", key.fingerprint, err)
+		return fmt.Errorf("cannot sign with the key %s; if it has a passphrase, first run: export GPG_TTY=$(tty) (%w)",
+			key.fingerprint, err)
 	}
 	return write(filepath.Join(directory, "InRelease"), signed)
 }

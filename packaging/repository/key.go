@@ -39,7 +39,8 @@ func fingerprints(listing string) []string {
 func findKey(ctx context.Context, name string) (signingKey, error) {
 	listing, err := signingKey{}.gpg("--with-colons", "--list-secret-keys", "--", name).Run(ctx)
 	if err != nil {
-		return signingKey{}, fmt.Errorf("SIGNING_KEY=%s is no secret key of this user; choose one from gpg --list-secret-keys (%w)", name, err)
+		return signingKey{}, fmt.Errorf("SIGNING_KEY=%s is no secret key of this user; choose one from gpg --list-secret-keys (%w)",
+			name, err)
 	}
 	found := fingerprints(listing)
 	if len(found) != 1 {
@@ -72,7 +73,8 @@ func ensureKey(ctx context.Context, home string, out io.Writer) (signingKey, err
 	list := key.gpg("--with-colons", "--list-secret-keys")
 	listing, err := list.Run(ctx)
 	if err == nil && listing == "" {
-		if _, err = key.gpg("--passphrase", "", "--quick-generate-key", "Holdfast repository", "ed25519", "sign", "never").Run(ctx); err == nil {
+		if _, err = key.gpg("--passphrase", "", "--quick-generate-key",
+			"Holdfast repository", "ed25519", "sign", "never").Run(ctx); err == nil {
 			fmt.Fprintf(out, "Created a signing key without a passphrase in %s.\n", home)
 			fmt.Fprintln(out, "Back this directory up, and keep it secret: whoever has it can make packages that your nodes trust.")
 			listing, err = list.Run(ctx)
@@ -102,7 +104,8 @@ func (k signingKey) requireSame(ctx context.Context, file string) error {
 	}
 	if old := strings.Join(fingerprints(listing), ", "); old != k.fingerprint {
 		return fmt.Errorf("%s was signed with the key %s, so its machines would reject the key %s; use the user and the SIGNING_KEY "+
-			"of the last build, or delete that directory and give every machine the new .sources file", filepath.Dir(file), old, k.fingerprint)
+			"of the last build, or delete that directory and give every machine the new .sources file",
+			filepath.Dir(file), old, k.fingerprint)
 	}
 	return nil
 }

@@ -27,9 +27,12 @@ func TestRealPackages(t *testing.T) {
 		m.addDebian(t, suite)
 		m.mustApt(t, "--error-on=any", "update")
 		plan := m.mustApt(t, "--simulate", "install", "holdfast")
-		fenceAgents := map[string]string{"bookworm": "fence-agents", "trixie": "fence-agents-redfish fence-agents-ipmilan fence-agents-aws"}
+		fenceAgents := map[string]string{
+			"bookworm": "fence-agents", "trixie": "fence-agents-redfish fence-agents-ipmilan fence-agents-aws",
+		}
 		for name := range strings.FieldsSeq(fenceAgents[suite] + ` holdfast-agents holdfast-cluster holdfast-backup holdfast-crmbridge
-			pacemaker pacemaker-cli-utils corosync pcs mariadb-server mariadb-client mariadb-backup galera-4 galera-arbitrator-4 rsync socat
+			pacemaker pacemaker-cli-utils corosync pcs mariadb-server mariadb-client mariadb-backup galera-4 ` +
+			`galera-arbitrator-4 rsync socat
 			restic openssh-client ca-certificates iproute2 nftables openssl tzdata chrony ipmitool percona-toolkit systemd dbus`) {
 			if !strings.Contains(plan, "\nInst "+name+" ") {
 				t.Errorf("apt install holdfast does not install %s", name)
@@ -38,7 +41,8 @@ func TestRealPackages(t *testing.T) {
 		if plan := m.mustApt(t, "--simulate", "install", "holdfast-proxy"); strings.Contains(plan, "\nInst pacemaker ") {
 			t.Errorf("the proxy needs Pacemaker:\n%s", plan)
 		}
-		m.mustApt(t, "download", "holdfast-agents", "holdfast-cluster", "holdfast-backup", "holdfast-crmbridge", "holdfast-proxy", "holdfast-chaos")
+		m.mustApt(t, "download",
+			"holdfast-agents", "holdfast-cluster", "holdfast-backup", "holdfast-crmbridge", "holdfast-proxy", "holdfast-chaos")
 		m.checkPrograms(t, architecture)
 	})
 }
@@ -51,7 +55,8 @@ func (m machine) addDebian(t *testing.T, suite string) {
 	for _, file := range sources {
 		must(t, write(filepath.Join(string(m), "etc/apt/sources.list.d", filepath.Base(file)), read(t, file)))
 	}
-	settings, err := program.Tool("apt-config", "dump", "Acquire::http", "Acquire::https", "Acquire::Check-Valid-Until", "Acquire::Check-Date").
+	settings, err := program.Tool("apt-config", "dump",
+		"Acquire::http", "Acquire::https", "Acquire::Check-Valid-Until", "Acquire::Check-Date").
 		Run(t.Context())
 	must(t, err)
 	settings += `Dir::Etc::TrustedParts "/etc/apt/trusted.gpg.d";` + "\n"
@@ -78,9 +83,13 @@ func (m machine) checkPrograms(t *testing.T, architecture string) {
 		return err
 	}))
 	for command, want := range map[string]string{
-		"lib/ocf/resource.d/holdfast/galera meta-data": "<resource-agent", "lib/ocf/resource.d/holdfast/IPaddr2 meta-data": "<resource-agent",
-		"sbin/holdfast-cluster --help": "Usage", "sbin/holdfast-backup --help": "Usage", "sbin/crmbridge --help": "Usage",
-		"bin/holdfast-proxy --help": "Usage", "bin/chaos --help": "Usage",
+		"lib/ocf/resource.d/holdfast/galera meta-data":  "<resource-agent",
+		"lib/ocf/resource.d/holdfast/IPaddr2 meta-data": "<resource-agent",
+		"sbin/holdfast-cluster --help":                  "Usage",
+		"sbin/holdfast-backup --help":                   "Usage",
+		"sbin/crmbridge --help":                         "Usage",
+		"bin/holdfast-proxy --help":                     "Usage",
+		"bin/chaos --help":                              "Usage",
 	} {
 		path, argument, _ := strings.Cut(command, " ")
 		args := []string{filepath.Join(root, "usr", path), argument}

@@ -112,7 +112,8 @@ func TestKeyOfTheUser(t *testing.T) {
 		t.Error("a key was created, although the user has named one")
 	}
 	for key, want := range map[string]string{
-		"eve@example.com": "is no secret key", "example.com": "matches 2 keys", "ada@example.com": "would reject the key", "": "would reject the key",
+		"eve@example.com": "is no secret key", "example.com": "matches 2 keys",
+		"ada@example.com": "would reject the key", "": "would reject the key",
 	} {
 		r.key = key
 		checkRefused(t, r, want)

@@ -19,7 +19,8 @@ func sourceURL(given, directory string) (string, error) {
 		return "", errors.New("REPOSITORY_URL is not the address of a directory; write it like https://apt.example.com/holdfast")
 	}
 	if u.User != nil {
-		return "", errors.New("REPOSITORY_URL has a login, which the repository would publish; put it into /etc/apt/auth.conf on the machines")
+		return "", errors.New("REPOSITORY_URL has a login, which the repository would publish; " +
+			"put it into /etc/apt/auth.conf on the machines")
 	}
 	return u.String(), nil
 }

@@ -65,13 +65,15 @@ func testRoutedBackup(t *testing.T, f *fixture) {
 func testRoutedReplica(t *testing.T, f *fixture) {
 	runAtEnd(t, func(ctx context.Context) error {
 		removed := f.RemoveMachine(ctx, lab.Spare().Name)
-		_, err := f.Exec(ctx, "db1", "mariadb", "-e", "DROP USER IF EXISTS replica, writer; DROP TABLE IF EXISTS mysql.holdfast_gtids, app.log")
+		_, err := f.Exec(ctx, "db1", "mariadb", "-e",
+			"DROP USER IF EXISTS replica, writer; DROP TABLE IF EXISTS mysql.holdfast_gtids, app.log")
 		return errors.Join(removed, err)
 	})
 	r := f.bootReplica(t)
 	startHAProxy(t, f)
 	f.waitListening(t, haproxyWrites)
-	r.run(t, r.replica, "systemd-run", "--quiet", "--collect", "socat", "TCP-LISTEN:3308,bind=127.0.0.1,fork,reuseaddr", "TCP:"+haproxyWrites)
+	r.run(t, r.replica, "systemd-run", "--quiet", "--collect",
+		"socat", "TCP-LISTEN:3308,bind=127.0.0.1,fork,reuseaddr", "TCP:"+haproxyWrites)
 	r.guide[1].commands = strings.Replace(r.guide[1].commands, "'"+lab.FloatingIP+"'", "'localhost', MASTER_PORT=3308", 1)
 	f.runOnHolder(t, createLogTable)
 	r.setUpReplica(t, f.waitCalm(t, vip))

@@ -91,7 +91,8 @@ func testHungServices(t *testing.T, f *fixture) {
 	f.waitCalm(t, vip)
 	checkUndisturbed("after the restarts")
 	for _, other := range lab.NodeNames() {
-		if count := strings.Count(f.journalSince(t, other, begin, "--identifier=systemd"), "Watchdog timeout"); other != node && count > 0 {
+		if count := strings.Count(f.journalSince(t, other, begin, "--identifier=systemd"), "Watchdog timeout"); other != node &&
+			count > 0 {
 			t.Errorf("systemd has restarted %d services on %s, where none was stopped", count, other)
 		}
 	}

@@ -16,9 +16,11 @@ import (
 // joinCases are about nodes that cannot join, or would be expelled again.
 func joinCases() []routineCase {
 	return []routineCase{
-		{name: "closed-ist-port", expected: "check and status name a closed port, no client waits for it, and the node joins later", run: testClosedPort},
+		{name: "closed-ist-port", expected: "check and status name a closed port, no client waits for it, and the node joins later",
+			run: testClosedPort},
 		{name: "blocked-donor", expected: "a donor that does not reach its joiner goes on within seconds", run: testBlockedDonor},
-		{name: "parallel-appliers", expected: "after the error 1452, all servers use one applier until the operator returns", run: testParallelAppliers},
+		{name: "parallel-appliers", expected: "after the error 1452, all servers use one applier until the operator returns",
+			run: testParallelAppliers},
 	}
 }
 
@@ -81,7 +83,8 @@ func testBlockedDonor(t *testing.T, f *fixture) {
 		out, _ := f.Exec(ctx, joiner, "sh", "-c", `cat $(grep -ls '^phase ' /run/holdfast/*)`)
 		return out, strings.Contains(out, "ended-joins 2") || strings.Contains(out, "ended-joins 3")
 	})
-	if count := f.run(t, holder, "crm_failcount", "--query", "--resource", "galera", "--node", joiner, "--quiet"); strings.TrimSpace(count) != "0" {
+	if count := f.run(t, holder, "crm_failcount", "--query", "--resource", "galera",
+		"--node", joiner, "--quiet"); strings.TrimSpace(count) != "0" {
 		t.Errorf("%s has the failcount %s", joiner, count)
 	}
 	f.undoAllChanges(t)

@@ -24,7 +24,8 @@ func otherProgramCases() []routineCase {
 func testDaemonReexec(t *testing.T, f *fixture) {
 	holder, others := f.holder(t)
 	node, before := others[0], f.serverStartIDs(t)
-	const loop = "systemd-run --quiet --collect --unit=reexec sh -c 'while sleep 1; do systemctl daemon-reexec && echo >>/run/reexecs; done'"
+	const loop = "systemd-run --quiet --collect --unit=reexec " +
+		"sh -c 'while sleep 1; do systemctl daemon-reexec && echo >>/run/reexecs; done'"
 	for _, n := range []string{holder, node} {
 		f.changeNode(t, n, "rm -f /run/reexecs; "+loop, "for i in 1 2 3 4 5; do systemctl stop reexec && break; sleep 0.3; done")
 	}
@@ -44,7 +45,8 @@ func testDaemonReexec(t *testing.T, f *fixture) {
 	f.checkNoFailedActions(t)
 	after := f.serverStartIDs(t)
 	if now, _ := f.holder(t); now != holder || after[holder] != before[holder] || after[node] == before[node] {
-		t.Errorf("the holder was %s, and is %s; the servers were %v, and are %v; only that of %s must restart", holder, now, before, after, node)
+		t.Errorf("the holder was %s, and is %s; the servers were %v, and are %v; only that of %s must restart",
+			holder, now, before, after, node)
 	}
 }
 

@@ -11,7 +11,8 @@ import (
 // storeCases are about a backup store that cannot be used.
 func storeCases() []routineCase {
 	return []routineCase{
-		{name: "unreachable-store", expected: "setup, check and list print the reason of restic; a left lock ends", run: testUnreachableStore},
+		{name: "unreachable-store", expected: "setup, check and list print the reason of restic; a left lock ends",
+			run: testUnreachableStore},
 	}
 }
 
@@ -22,11 +23,13 @@ func testUnreachableStore(t *testing.T, f *fixture) {
 	_, others := f.holder(t)
 	node := others[0]
 	f.installBackup(t, node)
-	f.changeNode(t, node, `cp -p `+settingsFile+` /root/before-store.conf; rm -f /etc/holdfast/backup.*; sed -i /^BACKUP_/d `+settingsFile+`
+	f.changeNode(t, node, `cp -p `+settingsFile+` /root/before-store.conf; rm -f /etc/holdfast/backup.*; `+
+		`sed -i /^BACKUP_/d `+settingsFile+`
 		printf '%s\n' BACKUP_STORE=s3:http://127.0.0.1:9/holdfast BACKUP_PASSWORD=lab-only \
 			'BACKUP_OPTIONS="AWS_ACCESS_KEY_ID=lab AWS_SECRET_ACCESS_KEY=lab-only"' >>`+settingsFile+`
 		chmod 600 `+settingsFile+`; holdfast-cluster prepare`,
-		"mv /root/before-store.conf "+settingsFile+"; dpkg --purge holdfast-backup; rm -rf /etc/holdfast/backup.* /var/lib/holdfast-backup")
+		"mv /root/before-store.conf "+settingsFile+"; dpkg --purge holdfast-backup; "+
+			"rm -rf /etc/holdfast/backup.* /var/lib/holdfast-backup")
 	f.checkExit(t, node, 1, "holdfast-backup list", reason)
 	f.checkExit(t, node, 1, "holdfast-cluster check", "WRONG +store +"+reason)
 	f.checkExit(t, node, 1, "holdfast-cluster setup", reason, "The cluster runs without backups")

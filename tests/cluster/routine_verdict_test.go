@@ -22,8 +22,10 @@ import (
 func verdictCases() []routineCase {
 	return []routineCase{
 		{name: "alerts", expected: "with Debian's Prometheus and with ALERT_COMMAND, an outage pages, and a standby does not", run: testAlerts},
-		{name: "quiet-alerts", expected: "planned work and a failover send no alert; a lasting problem sends one, and its end another", run: testQuietAlerts},
-		{name: "full-run", expected: "with a full /run, the verdict warns and stays current, and a move finds a successor", run: testFullRun},
+		{name: "quiet-alerts", expected: "planned work and a failover send no alert; a lasting problem sends one, and its end another",
+			run: testQuietAlerts},
+		{name: "full-run", expected: "with a full /run, the verdict warns and stays current, and a move finds a successor",
+			run: testFullRun},
 		{name: "logs-fill-disk", expected: "status, check, Prometheus and ALERT_COMMAND report binary logs that fill a disk, and the remedy loses none", run: testLogsFillTheDisk},
 		{name: "frozen-sources", expected: "status and the service notice a frozen takeover service, a frozen Corosync and a failed fencing", run: testFrozenSources},
 	}
@@ -35,7 +37,8 @@ const (
 )
 
 // enableAlerts is a shell script that sets the alert command as the guide for monitoring describes.
-const enableAlerts = `printf '#!/bin/sh\necho "$HOLDFAST_PREVIOUS_LEVEL to $HOLDFAST_LEVEL: $HOLDFAST_SUMMARY" >>` + alertLog + `; cat >` + alertLog + `.$HOLDFAST_LEVEL\n' >/usr/local/sbin/holdfast-alert
+const enableAlerts = `printf '#!/bin/sh\necho "$HOLDFAST_PREVIOUS_LEVEL to $HOLDFAST_LEVEL: $HOLDFAST_SUMMARY" >>` + alertLog +
+	`; cat >` + alertLog + `.$HOLDFAST_LEVEL\n' >/usr/local/sbin/holdfast-alert
 chmod +x /usr/local/sbin/holdfast-alert; : >` + alertLog + `
 sed -i 's|^ALERT_COMMAND=|&/usr/local/sbin/holdfast-alert|' /etc/holdfast/cluster.conf
 sync`

@@ -111,7 +111,8 @@ func lastVote(log string) string {
 // does not count, because different data are its usual cause. Nor does DDL, which no other applier runs beside.
 func orderErrorOfLostVote(log string) int {
 	found := regexp.MustCompile(`Error_code: (1451|1452|1216|1217|1761|1762|1205|1213);`).FindStringSubmatch(lastVote(log))
-	if found == nil || !hasLostVote(log) || regexp.MustCompile(`Slave SQL: Error '.*' on query\..*error code: `+found[1]).MatchString(log) {
+	if found == nil || !hasLostVote(log) ||
+		regexp.MustCompile(`Slave SQL: Error '.*' on query\..*error code: `+found[1]).MatchString(log) {
 		return 0
 	}
 	code, _ := strconv.Atoi(found[1]) // it has only digits

@@ -25,7 +25,8 @@ func TestLostVoteOnDDL(t *testing.T) {
 func TestOrderErrorOfLostVote(t *testing.T) {
 	const id = "89786b13-0c51-11f2-ba19-16f46cd43f35:3356"
 	const lost = "2027-01-09 17:28:41 7 [ERROR] WSREP: Inconsistency detected: Inconsistent by consensus on " + id + "\n"
-	const ddl = "2027-01-09 17:28:41 7 [ERROR] Slave SQL: Error 'Cannot add a child row' on query. Query: 'ALTER', Internal MariaDB error code: 1452\n"
+	const ddl = "2027-01-09 17:28:41 7 [ERROR] Slave SQL: Error 'Cannot add a child row' on query. " +
+		"Query: 'ALTER', Internal MariaDB error code: 1452\n"
 	vote := func(errors string) string {
 		return "2027-01-09 17:28:41 0 [Note] WSREP: Member 0(db2) initiates vote on " + id + ",faa26551087f6d1c: " + errors + "\n"
 	}

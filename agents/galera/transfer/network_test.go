@@ -18,11 +18,13 @@ func TestMustEnd(t *testing.T) {
 		d    Donor
 		want bool
 	}{
-		"a new connection":                       {Connection{IsIST: true, IsConnecting: true}, Donor{}, false},
-		"no answer, and commits wait":            {Connection{IsIST: true, IsConnecting: true}, locked, true},
-		"no answer to an idle donor":             {Connection{IsIST: true, IsConnecting: true, Timeouts: 1}, Donor{}, true},
-		"no handshake":                           {Connection{IsIST: true, Silence: 2 * time.Second}, Donor{}, true},
-		"an IST that waits for its SST":          {Connection{IsIST: true, HasReceived: true, Silence: time.Hour, Timeouts: 9}, holder, false},
+		"a new connection":            {Connection{IsIST: true, IsConnecting: true}, Donor{}, false},
+		"no answer, and commits wait": {Connection{IsIST: true, IsConnecting: true}, locked, true},
+		"no answer to an idle donor":  {Connection{IsIST: true, IsConnecting: true, Timeouts: 1}, Donor{}, true},
+		"no handshake":                {Connection{IsIST: true, Silence: 2 * time.Second}, Donor{}, true},
+		"an IST that waits for its SST": {
+			Connection{IsIST: true, HasReceived: true, Silence: time.Hour, Timeouts: 9}, holder, false,
+		},
 		"an SST that loses its first packet":     {Connection{IsConnecting: true, Timeouts: 1}, holder, false},
 		"an SST without an answer":               {Connection{IsConnecting: true, Timeouts: 2}, Donor{}, true},
 		"an SST that has nothing to send":        {Connection{Silence: time.Hour}, holder, false},

@@ -36,7 +36,8 @@ func Watch(ctx context.Context, server admission.Server, role func() (hasFloatin
 		if result.Repair == "" {
 			repair = ""
 		} else {
-			repair.Printf("deleting the binary logs in which a replica could skip or repeat transactions: %s; see replicas.md", result.Repair)
+			repair.Printf("deleting the binary logs in which a replica could skip or repeat transactions: %s; see replicas.md",
+				result.Repair)
 		}
 		switch {
 		case admission.IsDenied(err):

@@ -34,7 +34,8 @@ const lostNode = "127.0.0.1:4767"
 func TestFollowingGalera(t *testing.T) {
 	m := &galeraMove{}
 	// With its weight, the first node stays primary when the second one crashes.
-	m.other = mariadbtest.Start(t, "wsrep_node_name = other", "wsrep_provider_options = gcache.size=32M;pc.weight=2", "event_scheduler = ON")
+	m.other = mariadbtest.Start(t, "wsrep_node_name = other",
+		"wsrep_provider_options = gcache.size=32M;pc.weight=2", "event_scheduler = ON")
 	m.other.Query(t, `DELETE FROM mysql.proxies_priv; CREATE DATABASE shop; CREATE TABLE shop.orders (id INT PRIMARY KEY);
 		CREATE USER app@localhost; GRANT ALL ON *.* TO app@localhost`)
 	m.old = m.other.StartPeer(t, 1, "wsrep_node_name = read", "wsrep_cluster_address = gcomm://127.0.0.1:4567,127.0.0.1:4667,"+lostNode)
@@ -141,7 +142,8 @@ func (m *galeraMove) testWrongLogins(t *testing.T) {
 	o.Old = m.server(t, m.cluster)
 	checkError(t, o.Check(t.Context()), "a node of this cluster")
 	m.other.Query(t, "CREATE TABLE shop.own (a INT) ENGINE=MyISAM")
-	checkError(t, export.Server{Login: m.other.Directory + "/my.cnf", IsFollowed: true}.Dump(t.Context(), nil, io.Discard), "such as shop.own")
+	checkError(t, export.Server{Login: m.other.Directory + "/my.cnf", IsFollowed: true}.Dump(t.Context(), nil, io.Discard),
+		"such as shop.own")
 	m.other.Query(t, "DROP TABLE shop.own")
 	m.old.Query(t, "SET wsrep_sync_wait = 1; SELECT 1 FROM shop.orders LIMIT 0")
 }

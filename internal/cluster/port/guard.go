@@ -117,7 +117,8 @@ func (g *Guard) run(ctx context.Context, p writerport.Port, server *serverWatch)
 }
 
 func (g *Guard) logHold(since time.Time) {
-	fmt.Fprintf(g.Log, "the clients of the writer port have waited for %.1f s, because the peers did not acknowledge the data of the server\n",
+	fmt.Fprintf(g.Log, "the clients of the writer port have waited for %.1f s, "+
+		"because the peers did not acknowledge the data of the server\n",
 		time.Since(since).Seconds())
 }
 
@@ -128,7 +129,8 @@ func listLinks(ctx context.Context, galeraPort uint16) ([]writerport.Link, error
 	links := make([]writerport.Link, len(connections))
 	for i, c := range connections {
 		links[i] = writerport.Link{
-			ID: c.Cookie, Peer: c.Peer, Idle: max(c.SinceSent, c.SinceAcknowledged), Acknowledged: c.Acknowledged, IsDelivered: c.IsDelivered,
+			ID: c.Cookie, Peer: c.Peer, Idle: max(c.SinceSent, c.SinceAcknowledged),
+			Acknowledged: c.Acknowledged, IsDelivered: c.IsDelivered,
 		}
 	}
 	return links, err

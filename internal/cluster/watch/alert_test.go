@@ -36,7 +36,8 @@ func TestAlertCommand(t *testing.T) {
 		level    verdict.Level
 		want     string
 	}{
-		{[]verdict.Problem{problem}, verdict.Warning, "warning\nHOLDFAST_NODE=db1\nHOLDFAST_PREVIOUS_LEVEL=ok\nHOLDFAST_SUMMARY=$(false) 'a'.\n" +
+		{[]verdict.Problem{problem}, verdict.Warning, "warning\nHOLDFAST_NODE=db1\nHOLDFAST_PREVIOUS_LEVEL=ok\n" +
+			"HOLDFAST_SUMMARY=$(false) 'a'.\n" +
 			"HOLDFAST_SURVIVES_LOSS=no\n$(false) 'a'.\n\nstatus\n"},
 		{nil, verdict.OK, "ok\nHOLDFAST_NODE=db1\nHOLDFAST_PREVIOUS_LEVEL=warning\nHOLDFAST_SUMMARY=Solved: $(false) 'a'.\n"},
 	} {
@@ -47,7 +48,9 @@ func TestAlertCommand(t *testing.T) {
 		running.Go(func() { a.run(ctx) })
 		for ; ctx.Err() == nil && readLedger(m, file, "")["k"].Level != step.level; time.Sleep(time.Millisecond) {
 			now = now.Add(time.Second)
-			a.offer(status.Status{Verdict: verdict.Verdict{Time: now, Level: step.level, Summary: "status", CanCommit: true, Problems: step.problems}}, nil, 0)
+			a.offer(status.Status{Verdict: verdict.Verdict{
+				Time: now, Level: step.level, Summary: "status", CanCommit: true, Problems: step.problems,
+			}}, nil, 0)
 		}
 		cancel()
 		running.Wait()

@@ -134,7 +134,8 @@ func (d *decoder) beginFile(raw []byte, e Event) (Event, error) {
 	if d.nextFile != d.position.File {
 		// Galera goes on from the position in InnoDB, which after a crash can be before or after the end of the log.
 		if d.position.Node != (Node{}) && !d.isClosed {
-			return Event{}, fmt.Errorf("%s has crashed, so its log can lack writes, or have them twice; dump and import again", d.position.Node)
+			return Event{}, fmt.Errorf("%s has crashed, so its log can lack writes, or have them twice; dump and import again",
+				d.position.Node)
 		}
 		d.position = Position{File: d.nextFile, Offset: e.End.Offset, Node: d.position.Node}
 	}

@@ -27,7 +27,8 @@ const NodeQuery = "SELECT @@wsrep_node_name, CONCAT(create_time), CONCAT(@@log_s
 const ClusterQuery = "SHOW GLOBAL STATUS LIKE 'wsrep_cluster_state_uuid'"
 
 // ErrSameCluster is the error for a login that leads to the cluster itself.
-var ErrSameCluster = errors.New("the old server is a node of this cluster; write the host of the old server into the login, and dump again")
+var ErrSameCluster = errors.New("the old server is a node of this cluster; " +
+	"write the host of the old server into the login, and dump again")
 
 // ParseNode returns the node in the rows of NodeQuery, or an error if its log lacks the writes of its peers.
 func ParseNode(rows [][]string) (Node, error) {
