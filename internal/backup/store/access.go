@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 
 	"holdfast/internal/backupstatus"
@@ -31,7 +32,9 @@ func newAccessError(a answer, err error) accessError {
 	if known, ok := errors.AsType[accessError](err); ok {
 		return known
 	}
-	text := strings.Join(a.messages, "\n")
+	// The banner of ssh can have any words. If ssh fails, restic does not get as far as the messages of a missing store.
+	own := slices.DeleteFunc(slices.Clone(a.messages), func(line string) bool { return strings.HasPrefix(line, "subprocess ") })
+	text := strings.Join(own, "\n")
 	return accessError{error: err, isMissing: missingMessage.MatchString(text) && !refusalMessage.MatchString(text)}
 }
 

@@ -100,3 +100,18 @@ func TestUnlock(t *testing.T) {
 		t.Errorf("restic has the PID %q, %v; want 1", a.output, err)
 	}
 }
+
+func TestBannerIsNoRefusal(t *testing.T) {
+	const banner = `echo "subprocess ssh: Unauthorized access is prohibited" >&2; `
+	for restic, want := range map[string]backupstatus.AccessState{
+		`echo "Fatal: unable to open config file: Lstat: file does not exist" >&2; exit 1`: backupstatus.Missing,
+		`echo "Fatal: unable to open config file: Lstat: permission denied" >&2; exit 1`:   backupstatus.Unavailable,
+		`echo "subprocess ssh: backup@nas: Permission denied (publickey)." >&2
+		echo "Fatal: unable to open repository at sftp:nas:a: unable to start the sftp session" >&2; exit 1`: backupstatus.Unavailable,
+	} {
+		s, _ := testSession(t, banner+restic)
+		if got := s.Check(t.Context()); got.State != want {
+			t.Errorf("%s: %+v, want %s", restic, got, want)
+		}
+	}
+}
