@@ -14,8 +14,11 @@ import (
 	"holdfast/internal/program"
 )
 
-// lockMessage is a part of the message of restic if another one has locked the repository.
-const lockMessage = "already locked"
+// Parts of the messages of restic. It prints them only after it has opened the store.
+const (
+	lockMessage   = "already locked"        // by another restic
+	noLockMessage = "unable to create lock" // for that reason, or because the store is read-only
+)
 
 // errResticRuns means that the locks of this node cannot be judged now.
 var errResticRuns = errors.New("another restic runs on this node, and unlock would remove its lock; repeat the command when it has ended")

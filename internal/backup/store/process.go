@@ -7,13 +7,15 @@ import (
 	"regexp"
 	"slices"
 	"sync"
+	"time"
 
 	"holdfast/internal/proc"
 )
 
 // process is a restic that runs.
 type process struct {
-	pid int
+	pid   int
+	pause time.Duration // see [session]
 
 	mu      sync.Mutex
 	retries int

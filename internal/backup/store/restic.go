@@ -35,7 +35,7 @@ func (s Store) run(ctx context.Context, p program.Program) (answer, error) {
 	}
 	p.Command = append(slices.Clip(p.Command), s.connections(command)...)
 	a, err := s.runWatched(ctx, p, func(ctx context.Context, r *process) error { return s.watch(ctx, command, r) })
-	known.isReached = err == nil
+	known.isReached = err == nil || a.mentions(noLockMessage)
 	if failure, ok := errors.AsType[accessError](err); ok {
 		known.setFailure(failure)
 	}
@@ -67,7 +67,7 @@ func (s Store) runWatched(ctx context.Context, p program.Program, watch func(con
 	defer release()
 	running, stop := context.WithCancel(ctx)
 	defer stop()
-	r, verdict := &process{}, make(chan error, 1)
+	r, verdict := &process{pause: s.known().pause}, make(chan error, 1)
 	// SIGINT lets restic remove its lock from the repository.
 	p.Command, p.Env, p.Stop = append([]string{"restic"}, p.Command...), s.Environment, syscall.SIGINT
 	p.OnLine = func(line string) {

@@ -10,9 +10,10 @@ import (
 // session is what one command of holdfast-backup has found out about the store. The command runs one restic at a time.
 type session struct {
 	progress io.Writer
-	lockFile string // see [Store.announce]; "" in tests
+	lockFile string        // see [Store.announce]; "" in tests
+	pause    time.Duration // replaces the real length of a tick in tests
 
-	isReached  bool // the last restic has succeeded
+	isReached  bool // the last restic has opened the store
 	failure    error
 	failedAt   time.Time
 	isVerified bool // all snapshots were readable in the store itself

@@ -167,7 +167,7 @@ func (s Store) Load(ctx context.Context, snapshot, dir string, included ...strin
 	}
 	restore := func(ctx context.Context) error {
 		a, err := s.restic(ctx, args...)
-		if err != nil && a.mentions("unable to create lock") {
+		if err != nil && a.mentions(noLockMessage) {
 			// A lost node may have left its lock, or the store is read-only. Neither must prevent a
 			// restore.
 			_, err = s.restic(ctx, append(args, "--no-lock")...)

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -14,6 +15,7 @@ const (
 	tick        = time.Second
 	suspectTime = 2 * time.Second  // until the store is tested
 	openTime    = 10 * time.Second // of that test
+	startTime   = time.Minute      // after which a restic has opened the store, and needs no test
 	answerTime  = 2 * time.Minute  // of a command that is easily repeated
 	outageTime  = 15 * time.Minute // of a command that moves data, and can have worked for hours
 )
@@ -30,7 +32,7 @@ func (o *observer) next(ctx context.Context) bool {
 	select {
 	case <-ctx.Done():
 		return false
-	case <-time.After(tick):
+	case <-time.After(cmp.Or(o.process.pause, tick)):
 	}
 	before := o.activity
 	o.activity, o.age, o.quiet = o.process.readActivity(), o.age+tick, o.quiet+tick
@@ -51,7 +53,7 @@ func (o *observer) silence() error {
 // watch reports the progress of a command of restic, and returns an error when it is not worth waiting for.
 //
 // restic treats a wrong key or port like an outage, and repeats the request for a quarter of an hour. That is right for a
-// store that has just answered. Any other store is tested at the first sign of trouble.
+// store that has just answered. Any other store is tested at the first sign of trouble, unless restic has worked until then.
 func (s Store) watch(ctx context.Context, command string, p *process) error {
 	patience, isTested := answerTime, s.known().isReached
 	if slices.Contains([]string{"backup", "restore", "prune"}, command) {
@@ -59,7 +61,7 @@ func (s Store) watch(ctx context.Context, command string, p *process) error {
 	}
 	reported := 0 // retries
 	for o := (observer{process: p}); o.next(ctx); {
-		if !isTested && (o.quiet >= suspectTime || o.retries > 0) {
+		if !isTested && o.age < startTime && (o.quiet >= suspectTime || o.retries > 0) {
 			err := s.open(ctx, "--no-lock")
 			isTested = err == nil || command == "init" && err.isMissing
 			// A store that works can refuse a second connection.

@@ -2,6 +2,7 @@ package store
 
 import (
 	"cmp"
+	"context"
 	"io"
 	"os"
 	"path/filepath"
@@ -113,5 +114,51 @@ func TestBannerIsNoRefusal(t *testing.T) {
 		if got := s.Check(t.Context()); got.State != want {
 			t.Errorf("%s: %+v, want %s", restic, got, want)
 		}
+	}
+}
+
+// onProgress makes the ticks short, and calls do with each line of progress.
+func onProgress(s Store, do func(line string)) {
+	s.session.pause, s.session.progress = 5*time.Millisecond, lineWriter(do)
+}
+
+type lineWriter func(string)
+
+func (w lineWriter) Write(line []byte) (int, error) {
+	w(string(line))
+	return len(line), nil
+}
+
+// TestOutageAfterAnAnswer: a store that has answered gets its time, although the restic before has failed.
+func TestOutageAfterAnAnswer(t *testing.T) {
+	const outage = `; echo "Load(<data/ab>) returned error, retrying after 1s: refused" >&2; until [ -e waited ]; do :; done`
+	for name, before := range map[string]string{
+		"the store has a lock": `case $* in *--no-lock*) ;; *) echo "unable to create lock in backend: locked" >&2; exit 1; esac`,
+		"restic has worked":    `until [ -e worked ]; do :; done`,
+	} {
+		s, calls := testSession(t, `[ $1 != cat ] || { echo "Fatal: refused" >&2; exit 1; }; `+before+outage)
+		dir := filepath.Dir(s.session.lockFile)
+		ctx, cancel := context.WithCancel(t.Context())
+		onProgress(s, func(line string) {
+			switch {
+			case strings.Contains(line, " in 1m0s"):
+				executable.Write(t, dir+"/worked", "")
+			case strings.Contains(calls(), "cat config"):
+				cancel() // instead of the wait for the next attempt
+			case strings.Contains(line, "restic: refused"):
+				executable.Write(t, dir+"/waited", "")
+			}
+		})
+		if err := s.Load(ctx, "ab", dir+"/restored"); err != nil {
+			t.Errorf("%s: %v\n%s", name, err, calls())
+		}
+		cancel()
+	}
+}
+
+func TestOpenedStoreIsReached(t *testing.T) {
+	s, _ := testSession(t, "")
+	if err := s.open(t.Context(), "--no-lock"); err != nil || !s.session.isReached {
+		t.Errorf("%v; the next attempt of a restore would end at the first outage", err)
 	}
 }
