@@ -25,7 +25,7 @@ In JSON, state is usable, read_only, missing or unavailable.`,
 	}
 	var format string
 	cli.AddOutput(c.Flags(), &format, "The format of the output.")
-	return onHost(c, mode{}, func(ctx context.Context, h node.Host, _ []string, out io.Writer) error {
+	return onHost(c, mode{isImpatient: true}, func(ctx context.Context, h node.Host, _ []string, out io.Writer) error {
 		access := h.Store.Check(ctx)
 		if ctx.Err() != nil {
 			return context.Cause(ctx)

@@ -125,7 +125,7 @@ func listCommand() *cobra.Command {
 	}
 	var format string
 	cli.AddOutput(c.Flags(), &format, "The format of the output.")
-	return onHost(c, mode{}, func(ctx context.Context, h node.Host, _ []string, out io.Writer) error {
+	return onHost(c, mode{isImpatient: true}, func(ctx context.Context, h node.Host, _ []string, out io.Writer) error {
 		return printBackups(ctx, h, format, out)
 	})
 }
@@ -170,7 +170,7 @@ func suggestBackups(c *cobra.Command) cobra.CompletionFunc {
 			return nil
 		}
 		store := node.New(s, program.Runner{}, io.Discard, io.Discard).Store
-		store.TrustsCache = true
+		store.TrustsCache, store.IsImpatient = true, true
 		stored, err := store.Read(ctx)
 		if err != nil {
 			return nil
@@ -236,7 +236,7 @@ also 1 while a restore on this node is not finished.`,
 	}
 	var format string
 	cli.AddOutput(c.Flags(), &format, "The format of the output.")
-	return onHost(c, mode{}, func(ctx context.Context, h node.Host, _ []string, out io.Writer) error {
+	return onHost(c, mode{isImpatient: true}, func(ctx context.Context, h node.Host, _ []string, out io.Writer) error {
 		return status.Reporter{Host: h}.ReportStatus(ctx, format, out, c.Flag("settings").Value.String() == node.SettingsFile)
 	})
 }
@@ -339,7 +339,7 @@ func initCommand() *cobra.Command {
 		Use:   "init [OPTION...]",
 		Short: "create the store",
 		Long:  "Creates the store that the settings name. See SETUP in holdfast-backup(8).",
-	}, mode{}, func(ctx context.Context, h node.Host, _ []string, _ io.Writer) error {
+	}, mode{isImpatient: true}, func(ctx context.Context, h node.Host, _ []string, _ io.Writer) error {
 		if err := h.Store.Create(ctx); err != nil {
 			return err
 		}

@@ -45,6 +45,7 @@ func newCommand() *cobra.Command {
 type mode struct {
 	isLocked     bool // only one such command may run on a node
 	inBackground bool // the command must not slow down the server
+	isImpatient  bool // a person waits for it, and it is easily repeated
 }
 
 // action runs a command whose options are parsed.
@@ -81,6 +82,7 @@ func (m mode) run(c *cobra.Command, settings string, args []string, do action) e
 		defer r.Lock.Close()
 	}
 	h := node.New(s, r, c.OutOrStdout(), c.ErrOrStderr())
+	h.Store.IsImpatient = m.isImpatient
 	execute := func() error { return do(c.Context(), h, args, c.OutOrStdout()) }
 	if m.isLocked {
 		return h.WithWorkDirectory(execute)

@@ -33,7 +33,7 @@ So it runs in a PID namespace, and only while no other restic runs on the node.`
 		},
 	}
 	c.Flags().SetInterspersed(false)
-	return onHost(c, mode{}, func(ctx context.Context, h node.Host, args []string, out io.Writer) error {
+	return onHost(c, mode{isImpatient: true}, func(ctx context.Context, h node.Host, args []string, out io.Writer) error {
 		return h.Store.Exec(ctx, args, out)
 	})
 }

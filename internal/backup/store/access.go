@@ -47,17 +47,24 @@ func (s Store) explain(e accessError) error {
 	return fmt.Errorf("the backup store %s is not available: %w", s.Location(), e)
 }
 
-// open makes restic open the store, and gives up within seconds. Unless args have --no-lock, restic also writes to the store.
+// open makes restic open the store, and gives up within seconds after a refusal. Unless args have --no-lock, restic also
+// writes to the store.
 func (s Store) open(ctx context.Context, args ...string) *accessError {
 	const attempts = 3
 	// The client of S3 has retries of its own, for which restic prints no reason.
 	p := program.Program{Command: append([]string{"cat", "config", "--no-cache", "--option", "s3.retries=1"}, args...)}
-	isEndless := false
+	isEndless, patience := false, answerTime
+	if s.IsImpatient {
+		patience = openTime
+	}
 	a, err := s.runWatched(ctx, p, func(ctx context.Context, p *process) error {
 		for o := (observer{process: p}); o.next(ctx); {
-			if o.quiet >= openTime || o.retries >= attempts {
+			if o.quiet >= patience || o.retries >= attempts {
 				isEndless = true
 				return o.silence()
+			}
+			if o.quiet > 0 && o.quiet%openTime == 0 {
+				s.reportf("waiting for the backup store: restic has received no answer for %s", o.quiet)
 			}
 		}
 		return nil

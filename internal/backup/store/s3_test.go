@@ -79,7 +79,9 @@ func TestS3WrongSettings(t *testing.T) {
 				t.Parallel()
 				ctx, cancel := context.WithTimeout(t.Context(), 100*time.Second)
 				defer cancel()
-				if err := call(ctx, newMachine(t, test.location, test.change)); err == nil || !strings.Contains(err.Error(), test.want) {
+				s := newMachine(t, test.location, test.change)
+				s.IsImpatient = test.name == "firewall" // a refusal ends all commands
+				if err := call(ctx, s); err == nil || !strings.Contains(err.Error(), test.want) {
 					t.Errorf("%v; want %q", err, test.want)
 				} else {
 					t.Log(err)

@@ -22,6 +22,9 @@ type Store struct {
 	// TrustsCache lets Read use restic's copies of the snapshots on this node. That saves a request for each snapshot, but
 	// hides a damaged one.
 	TrustsCache bool
+	// IsImpatient is for a short command for which a person waits. It gives up within seconds if the store is silent at the
+	// start. Other commands wait for a slow login, or for a disk that spins up.
+	IsImpatient bool
 	session     *session
 }
 

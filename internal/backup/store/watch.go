@@ -14,7 +14,7 @@ import (
 const (
 	tick        = time.Second
 	suspectTime = 2 * time.Second  // until the store is tested
-	openTime    = 10 * time.Second // of that test
+	openTime    = 10 * time.Second // of that test, see [Store.IsImpatient]
 	startTime   = time.Minute      // after which a restic has opened the store, and needs no test
 	answerTime  = 2 * time.Minute  // of a command that is easily repeated
 	outageTime  = 15 * time.Minute // of a command that moves data, and can have worked for hours
@@ -72,7 +72,7 @@ func (s Store) watch(ctx context.Context, command string, p *process) error {
 		isDue := o.age%time.Minute == 0 || o.age < time.Minute && o.age%(10*time.Second) == 0
 		switch {
 		case o.quiet >= patience:
-			return o.silence()
+			return accessError{error: o.silence()}
 		case o.retries > reported && (isDue || reported == 0):
 			s.reportf("waiting for the backup store: restic: %s", o.reason)
 			reported = o.retries

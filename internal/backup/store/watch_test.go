@@ -3,10 +3,12 @@ package store
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"io"
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -160,5 +162,29 @@ func TestOpenedStoreIsReached(t *testing.T) {
 	s, _ := testSession(t, "")
 	if err := s.open(t.Context(), "--no-lock"); err != nil || !s.session.isReached {
 		t.Errorf("%v; the next attempt of a restore would end at the first outage", err)
+	}
+}
+
+// TestSilentStore: the login takes a time that is longer than a person waits, or it never ends.
+func TestSilentStore(t *testing.T) {
+	for _, test := range []struct {
+		isImpatient bool
+		login, want string
+	}{{false, "30s", "<nil>"}, {false, "ever", "no answer for 2m0s"}, {true, "30s", "no answer for 10s"}} {
+		s, calls := testSession(t, `: < login; echo '[]'`)
+		s.IsImpatient = test.isImpatient
+		login := filepath.Join(filepath.Dir(s.session.lockFile), "login")
+		if err := syscall.Mkfifo(login, 0o600); err != nil {
+			t.Fatal(err)
+		}
+		onProgress(s, func(line string) {
+			if strings.Contains(line, "no answer for "+test.login) {
+				file, _ := os.OpenFile(login, os.O_RDWR, 0) // then the test fails
+				t.Cleanup(func() { file.Close() })
+			}
+		})
+		if _, err := s.Read(t.Context()); !strings.Contains(fmt.Sprint(err), test.want) {
+			t.Errorf("%+v: %v\n%s", test, err, calls())
+		}
 	}
 }
