@@ -158,8 +158,13 @@ func (r Reading) isWorkedOn(name string) bool {
 			return true
 		}
 	}
-	n, pulse := r.Cluster.Node(name), r.Reports[name].Equality
-	return n.Standby || n.Maintenance || pulse != nil && pulse.IsAltering
+	n := r.Cluster.Node(name)
+	return n.Standby || n.Maintenance || isBuilding(r.Reports[name])
+}
+
+// isBuilding reports whether a node has its turn in a job of alter, or catches up after it. All nodes report the job itself.
+func isBuilding(r state.Report) bool {
+	return r.Equality != nil && r.Equality.IsAltering && r.Alter != nil && r.Alter.Part.Activity != ""
 }
 
 func (r Reading) role(name string) verdict.Role {
