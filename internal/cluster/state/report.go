@@ -177,7 +177,7 @@ func (o *Observation) Pulse() Report {
 
 func (o *Observation) addQuickFacts(r *Report) {
 	r.Addresses, r.IsTakeoverSilent = o.Addresses(), verdict.IsTakeoverSilent(o.Stat(verdict.AliveFile).Modified, o.Now())
-	r.Disks, r.FullDirectories, r.Restore = o.Disks(), o.FullDirectories(), o.restore()
+	r.Disks, r.FullDirectories, r.Restore = o.Disks(), o.FullDirectories(), o.Restore()
 	_ = json.Unmarshal([]byte(o.Read(backupstatus.StatusFile)), &r.Backup) // there is none without holdfast-backup
 }
 

@@ -9,8 +9,8 @@ import (
 // RestoreFile has the last restore of holdfast-backup on this node.
 const RestoreFile = "/var/lib/holdfast-backup/restore.json"
 
-// restore returns the restore that may have stopped servers, or the zero value.
-func (o *Observation) restore() verdict.Restore {
+// Restore returns the restore that may have stopped servers, or the zero value.
+func (o *Observation) Restore() verdict.Restore {
 	var last struct{ Kind, Step string }
 	_ = json.Unmarshal([]byte(o.Read(RestoreFile)), &last) // most nodes have none
 	switch last.Step {
