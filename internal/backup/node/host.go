@@ -52,7 +52,18 @@ func (h Host) WithLock(ctx context.Context, change func(Host) error) error {
 	if err := h.Cluster.AcquireLock(ctx); err != nil {
 		return err
 	}
-	return cmp.Or(change(h), h.Cluster.ReleaseLock(ctx))
+	return cmp.Or(change(h), h.releaseLock(ctx))
+}
+
+// releaseLock leaves the lock in place while the servers are disabled for an unfinished restore of the cluster. If this
+// node then fails, only the lock shows the others that they must not start with their old data.
+func (h Host) releaseLock(ctx context.Context) error {
+	if last, err := h.ReadRestoration(); err == nil && last.Kind == datadir.WholeCluster && last.IsUnfinished() {
+		if isDisabled, err := h.Cluster.IsDisabled(context.WithoutCancel(ctx), last.Kind); isDisabled || err != nil {
+			return err
+		}
+	}
+	return h.Cluster.ReleaseLock(ctx)
 }
 
 // Host is everything that the commands work with on this node.

@@ -21,13 +21,19 @@ func (w *watcher) watchBackupLock(ctx context.Context) error {
 		case <-time.After(3 * time.Second):
 		}
 		c, _ := w.pacemaker.cluster() // without an answer, no node has the lock
-		isLeft := pacemaker.BackupLock.Holder(c.State) == w.Node && !w.IsLocked(state.BackupLockFile)
+		isLeft := pacemaker.BackupLock.Holder(c.State) == w.Node && !needsBackupLock(w.Observe())
 		// This copy of the CIB still has the lock for a moment after each run.
 		if isLeft && wasLeft {
 			return w.releaseBackupLock()
 		}
 		wasLeft = isLeft
 	}
+}
+
+// needsBackupLock reports whether holdfast-backup runs on this node, or has not finished a restore of the cluster. If this
+// node then fails, only the lock shows the others that the disabled servers must not start with their old data.
+func needsBackupLock(o *state.Observation) bool {
+	return o.IsLocked(state.BackupLockFile) || o.Restore().Kind == "cluster"
 }
 
 // releaseBackupLock holds the lock file meanwhile, because a new run would adopt the lock of its node, and then lose it.
