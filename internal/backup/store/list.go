@@ -79,14 +79,21 @@ func (s Store) readSnapshots(ctx context.Context, usesCache bool) (snapshots []c
 // manySnapshots is more than three nodes archive in the time for which all archives are kept.
 const manySnapshots = 2000
 
-// fillCache loads all snapshots and indexes of a store with many of them into restic's cache. The commands that move data
-// need them, but have few connections.
-func (s Store) fillCache(ctx context.Context) {
-	if known := s.known(); known.snapshots > manySnapshots && !known.isCached {
-		known.isCached = true
-		// The next command reports an error.
-		_, _ = s.run(ctx, program.Program{Command: []string{"snapshots", "--json", "--no-lock"}, Stdout: io.Discard})
-		_, _ = s.run(ctx, program.Program{Command: []string{"list", "blobs", "--no-lock"}, Stdout: io.Discard})
+// The commands of restic that load all files of a kind.
+const (
+	loadSnapshots = "snapshots --json"
+	loadIndexes   = "list blobs"
+)
+
+// fillCache runs each of these commands once, to load the files of a store with many snapshots into restic's cache. The
+// commands that move data need them, but have few connections.
+func (s Store) fillCache(ctx context.Context, commands ...string) {
+	for _, command := range commands {
+		if known := s.known(); known.snapshots > manySnapshots && !slices.Contains(known.cached, command) {
+			known.cached = append(known.cached, command)
+			// The next command reports an error.
+			_, _ = s.run(ctx, program.Program{Command: strings.Fields(command + " --no-lock"), Stdout: io.Discard})
+		}
 	}
 }
 

@@ -39,6 +39,8 @@ func TestMain(m *testing.M) {
 
 const s3Key, s3Secret, s3Address = "test-key", "test-secret", "127.0.0.1:9000"
 
+var s3Client = &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 16}}
+
 // startS3 starts MinIO.
 func startS3(t *testing.T) {
 	t.Helper()
@@ -94,7 +96,7 @@ func requestS3(method, path string, body []byte) (int, error) {
 	request.Header.Set("X-Amz-Content-Sha256", payload)
 	request.Header.Set("Authorization", fmt.Sprintf("AWS4-HMAC-SHA256 Credential=%s/%s, SignedHeaders=%s, Signature=%x",
 		s3Key, scope, headers, signature))
-	response, err := http.DefaultClient.Do(request)
+	response, err := s3Client.Do(request)
 	if err != nil {
 		return 0, err
 	}

@@ -18,6 +18,8 @@ import (
 	"testing"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"holdfast/internal/backup/catalog"
 	"holdfast/internal/backupstatus"
 	"holdfast/internal/program"
@@ -104,16 +106,16 @@ func TestS3Outage(t *testing.T) {
 	must(t, s.Load(t.Context(), snapshot, t.TempDir()))
 }
 
-// TestS3DistantMonth: each of three nodes has archived its logs every five minutes, and nothing was deleted. Each step runs
-// on a new machine. SNAPSHOTS changes their number.
+// TestS3DistantMonth: each of three nodes has archived its logs every five minutes, and nothing was deleted. The backup
+// and each restore run on a new machine. SNAPSHOTS changes their number.
 func TestS3DistantMonth(t *testing.T) {
 	count, err := strconv.Atoi(cmp.Or(os.Getenv("SNAPSHOTS"), "26000"))
 	must(t, err)
 	startS3(t)
 	count = uploadArchives(t, "/holdfast", count)
 	location := "s3:http://" + startRelay(t, 100*time.Millisecond).address + "/holdfast"
-	step := func(name string, do func(Store, catalog.Catalog)) {
-		s, begin := newMachine(t, location), time.Now()
+	step := func(name string, s Store, do func(Store, catalog.Catalog)) {
+		begin := time.Now()
 		c, err := s.Read(t.Context())
 		must(t, err)
 		t.Logf("read %d archives in %s", len(c.Logs), time.Since(begin))
@@ -133,16 +135,17 @@ func TestS3DistantMonth(t *testing.T) {
 			t.Errorf("restored %q, %v", text, err)
 		}
 	}
-	step("backup", func(s Store, _ catalog.Catalog) {
+	node := newMachine(t, location)
+	step("backup", node, func(s Store, _ catalog.Catalog) {
 		_, err := s.Save(t.Context(), newData(t), "db1", catalog.Backup{ID: "a", Cluster: "c", Begun: time.Now()}.Tags())
 		must(t, err)
 	})
-	step("restore", restore)
-	step("retention", func(s Store, c catalog.Catalog) {
+	step("restore", newMachine(t, location), restore)
+	step("retention", node, func(s Store, c catalog.Catalog) {
 		must(t, s.Forget(t.Context(), c.Expired(catalog.Policy{KeepChains: 1, ChainTime: time.Hour}, time.Now().Add(24*time.Hour))))
 	})
 	count = 1 // the others have the same transactions
-	step("restore after the retention", restore)
+	step("restore after the retention", newMachine(t, location), restore)
 }
 
 // uploadArchives creates a store with at least count archives in a bucket, and returns their number.
@@ -173,13 +176,19 @@ func uploadArchives(t *testing.T, bucket string, count int) int {
 		return nil
 	}
 	must(t, put(bucket, nil))
+	var uploads errgroup.Group
+	uploads.SetLimit(16)
 	must(t, fs.WalkDir(os.DirFS(dir+"/store"), ".", func(path string, entry fs.DirEntry, err error) error {
 		if err != nil || entry.IsDir() {
 			return err
 		}
-		content, err := os.ReadFile(filepath.Join(dir, "store", path))
-		return cmp.Or(err, put(bucket+"/"+path, content))
+		uploads.Go(func() error {
+			content, err := os.ReadFile(filepath.Join(dir, "store", path))
+			return cmp.Or(err, put(bucket+"/"+path, content))
+		})
+		return nil
 	}))
+	must(t, uploads.Wait())
 	return seeds
 }
 

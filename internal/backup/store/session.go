@@ -18,7 +18,7 @@ type session struct {
 	failedAt   time.Time
 	isVerified bool // all snapshots were readable in the store itself
 	snapshots  int
-	isCached   bool // [Store.fillCache] has run
+	cached     []string // the commands that [Store.fillCache] has run
 }
 
 // New returns the store for one command. It reports long work and waits to progress.

@@ -60,7 +60,7 @@ const (
 // change runs a restic command that changes the repository. restic locks the repository itself.
 // While another restic has the lock, change repeats the command, for lockTime at most.
 func (s Store) change(ctx context.Context, dir, stdin string, args ...string) (string, error) {
-	s.fillCache(ctx)
+	s.fillCache(ctx, loadSnapshots, loadIndexes)
 	begin := time.Now()
 	for wait := time.Duration(0); ; wait += lockPause {
 		p := program.Program{Command: args, Dir: dir}
@@ -163,7 +163,7 @@ func (s Store) Load(ctx context.Context, snapshot, dir string, included ...strin
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return err
 	}
-	s.fillCache(ctx)
+	s.fillCache(ctx, loadIndexes)
 	args := []string{"restore", snapshot, "--target", dir}
 	for _, name := range included {
 		args = append(args, "--include", "/"+name)
@@ -187,7 +187,8 @@ func (s Store) Load(ctx context.Context, snapshot, dir string, included ...strin
 // Forget deletes snapshots, and the data that no other snapshot needs.
 func (s Store) Forget(ctx context.Context, snapshots []string) error {
 	var err error
-	for some := range slices.Chunk(snapshots, 1000) { // the kernel limits the length of a command line
+	// Each restic opens, locks and lists the store. The kernel limits a command line to 2 MB, and an ID needs 73 bytes.
+	for some := range slices.Chunk(snapshots, 10000) {
 		if err == nil {
 			_, err = s.change(ctx, "", "", append([]string{"forget"}, some...)...)
 		}

@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -185,6 +186,21 @@ func TestSilentStore(t *testing.T) {
 		})
 		if _, err := s.Read(t.Context()); !strings.Contains(fmt.Sprint(err), test.want) {
 			t.Errorf("%+v: %v\n%s", test, err, calls())
+		}
+	}
+}
+
+// TestManySnapshots: each restic that reads or lists all snapshots takes a long time with a distant store.
+func TestManySnapshots(t *testing.T) {
+	s, calls := testSession(t, "")
+	s.session.snapshots = 26000
+	if err := s.Load(t.Context(), "ab", t.TempDir()); err != nil || strings.Contains(calls(), "snapshots") {
+		t.Errorf("a restore needs only one snapshot: %v\n%s", err, calls())
+	}
+	err := s.Forget(t.Context(), slices.Repeat([]string{strings.Repeat("a", 64)}, s.session.snapshots))
+	for command, want := range map[string]int{loadSnapshots: 1, loadIndexes: 1, "forget": 3, "prune": 1} {
+		if got := strings.Count(calls(), command); err != nil || got != want {
+			t.Errorf("restic %s has run %d times, want %d; %v", command, got, want, err)
 		}
 	}
 }
