@@ -5,6 +5,7 @@ import (
 
 	"holdfast/internal/cluster/state"
 	"holdfast/internal/equality"
+	"holdfast/internal/pacemaker"
 	"holdfast/internal/schemachange"
 )
 
@@ -21,7 +22,7 @@ func TestOnlyTheBuilderIsWorkedOn(t *testing.T) {
 		{"catches up", true, "catches up", true},
 		{"copies the table while it serves", false, "copies", false},
 	} {
-		r := Reading{Reports: map[string]state.Report{"db2": {
+		r := Reading{Cluster: state.Cluster{Status: &pacemaker.Status{}}, Reports: map[string]state.Report{"db2": {
 			Equality: &equality.Pulse{IsAltering: test.isLocal},
 			Alter:    &schemachange.Pulse{Part: schemachange.Part{Job: "a", Activity: test.activity}},
 		}}}
