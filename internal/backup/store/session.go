@@ -10,14 +10,15 @@ import (
 // session is what one command of holdfast-backup has found out about the store. The command runs one restic at a time.
 type session struct {
 	progress io.Writer
-	lockFile string // see [Store.announce]; "" in tests
+	lockFile string        // see [Store.announce]; "" in tests
+	pause    time.Duration // replaces the real length of a tick in tests
 
-	isReached  bool // the last restic has succeeded
+	isReached  bool // the last restic has opened the store
 	failure    error
 	failedAt   time.Time
 	isVerified bool // all snapshots were readable in the store itself
 	snapshots  int
-	isCached   bool // [Store.fillCache] has run
+	cached     []string // the commands that [Store.fillCache] has run
 }
 
 // New returns the store for one command. It reports long work and waits to progress.

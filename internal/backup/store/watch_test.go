@@ -2,10 +2,14 @@ package store
 
 import (
 	"cmp"
+	"context"
+	"fmt"
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -98,5 +102,105 @@ func TestUnlock(t *testing.T) {
 	release()
 	if a, err := s.run(t.Context(), program.Program{Command: []string{"unlock"}, HasOwnPIDs: true}); a.output != "1\n" {
 		t.Errorf("restic has the PID %q, %v; want 1", a.output, err)
+	}
+}
+
+func TestBannerIsNoRefusal(t *testing.T) {
+	const banner = `echo "subprocess ssh: Unauthorized access is prohibited" >&2; `
+	for restic, want := range map[string]backupstatus.AccessState{
+		`echo "Fatal: unable to open config file: Lstat: file does not exist" >&2; exit 1`: backupstatus.Missing,
+		`echo "Fatal: unable to open config file: Lstat: permission denied" >&2; exit 1`:   backupstatus.Unavailable,
+		`echo "subprocess ssh: backup@nas: Permission denied (publickey)." >&2
+		echo "Fatal: unable to open repository at sftp:nas:a: unable to start the sftp session" >&2; exit 1`: backupstatus.Unavailable,
+	} {
+		s, _ := testSession(t, banner+restic)
+		if got := s.Check(t.Context()); got.State != want {
+			t.Errorf("%s: %+v, want %s", restic, got, want)
+		}
+	}
+}
+
+// onProgress makes the ticks short, and calls do with each line of progress.
+func onProgress(s Store, do func(line string)) {
+	s.session.pause, s.session.progress = 5*time.Millisecond, lineWriter(do)
+}
+
+type lineWriter func(string)
+
+func (w lineWriter) Write(line []byte) (int, error) {
+	w(string(line))
+	return len(line), nil
+}
+
+// TestOutageAfterAnAnswer: a store that has answered gets its time, although the restic before has failed.
+func TestOutageAfterAnAnswer(t *testing.T) {
+	const outage = `; echo "Load(<data/ab>) returned error, retrying after 1s: refused" >&2; until [ -e waited ]; do :; done`
+	for name, before := range map[string]string{
+		"the store has a lock": `case $* in *--no-lock*) ;; *) echo "unable to create lock in backend: locked" >&2; exit 1; esac`,
+		"restic has worked":    `until [ -e worked ]; do :; done`,
+	} {
+		s, calls := testSession(t, `[ $1 != cat ] || { echo "Fatal: refused" >&2; exit 1; }; `+before+outage)
+		dir := filepath.Dir(s.session.lockFile)
+		ctx, cancel := context.WithCancel(t.Context())
+		onProgress(s, func(line string) {
+			switch {
+			case strings.Contains(line, " in 1m0s"):
+				executable.Write(t, dir+"/worked", "")
+			case strings.Contains(calls(), "cat config"):
+				cancel() // instead of the wait for the next attempt
+			case strings.Contains(line, "restic: refused"):
+				executable.Write(t, dir+"/waited", "")
+			}
+		})
+		if err := s.Load(ctx, "ab", dir+"/restored"); err != nil {
+			t.Errorf("%s: %v\n%s", name, err, calls())
+		}
+		cancel()
+	}
+}
+
+func TestOpenedStoreIsReached(t *testing.T) {
+	s, _ := testSession(t, "")
+	if err := s.open(t.Context(), "--no-lock"); err != nil || !s.session.isReached {
+		t.Errorf("%v; the next attempt of a restore would end at the first outage", err)
+	}
+}
+
+// TestSilentStore: the login takes a time that is longer than a person waits, or it never ends.
+func TestSilentStore(t *testing.T) {
+	for _, test := range []struct {
+		isImpatient bool
+		login, want string
+	}{{false, "30s", "<nil>"}, {false, "ever", "no answer for 2m0s"}, {true, "30s", "no answer for 10s"}} {
+		s, calls := testSession(t, `: < login; echo '[]'`)
+		s.IsImpatient = test.isImpatient
+		login := filepath.Join(filepath.Dir(s.session.lockFile), "login")
+		if err := syscall.Mkfifo(login, 0o600); err != nil {
+			t.Fatal(err)
+		}
+		onProgress(s, func(line string) {
+			if strings.Contains(line, "no answer for "+test.login) {
+				file, _ := os.OpenFile(login, os.O_RDWR, 0) // then the test fails
+				t.Cleanup(func() { file.Close() })
+			}
+		})
+		if _, err := s.Read(t.Context()); !strings.Contains(fmt.Sprint(err), test.want) {
+			t.Errorf("%+v: %v\n%s", test, err, calls())
+		}
+	}
+}
+
+// TestManySnapshots: each restic that reads or lists all snapshots takes a long time with a distant store.
+func TestManySnapshots(t *testing.T) {
+	s, calls := testSession(t, "")
+	s.session.snapshots = 26000
+	if err := s.Load(t.Context(), "ab", t.TempDir()); err != nil || strings.Contains(calls(), "snapshots") {
+		t.Errorf("a restore needs only one snapshot: %v\n%s", err, calls())
+	}
+	err := s.Forget(t.Context(), slices.Repeat([]string{strings.Repeat("a", 64)}, s.session.snapshots))
+	for command, want := range map[string]int{loadSnapshots: 1, loadIndexes: 1, "forget": 3, "prune": 1} {
+		if got := strings.Count(calls(), command); err != nil || got != want {
+			t.Errorf("restic %s has run %d times, want %d; %v", command, got, want, err)
+		}
 	}
 }
