@@ -2,17 +2,16 @@ package program
 
 import (
 	"context"
-	"os"
 	"testing"
+
+	"holdfast/tests/executable"
 )
 
 func TestOnlyALostRequestToSystemdIsRepeated(t *testing.T) {
 	const script = "#!/bin/sh\nif [ -e \"$1\" ]; then echo active; else : >\"$1\"; echo \"$2\" >&2; exit 1; fi\n"
 	dir := t.TempDir()
 	for _, name := range []string{"systemctl", "restic"} {
-		if err := os.WriteFile(dir+"/"+name, []byte(script), 0o700); err != nil {
-			t.Fatal(err)
-		}
+		executable.Write(t, dir+"/"+name, script)
 	}
 	t.Setenv("PATH", dir)
 	runs := []func(Program, context.Context) (string, error){
