@@ -19,20 +19,30 @@ func hungServiceCases() []routineCase {
 	}
 }
 
-// suspendWithoutWatchdog stops the main process of a unit for as long as a test needs.
-func (f *fixture) suspendWithoutWatchdog(t *testing.T, node, unit string) {
+// noWatchdogFile switches the watchdog of holdfast-takeover off. systemctl service-watchdogs lasts only until the next reload.
+const noWatchdogFile = "/run/systemd/system/holdfast-takeover.service.d/no-watchdog.conf"
+
+// restoreWatchdog undoes suspendTakeover. The watchdog of a unit changes only with its start.
+const restoreWatchdog = "if [ -e " + noWatchdogFile + " ]; then rm " + noWatchdogFile + "; systemctl daemon-reload; " +
+	"systemctl kill --kill-whom=main --signal=CONT holdfast-takeover; systemctl restart holdfast-takeover; fi"
+
+// suspendTakeover stops the main process of holdfast-takeover for as long as a test needs, and returns its ID.
+func (f *fixture) suspendTakeover(t *testing.T, node string) (pid string) {
 	t.Helper()
-	f.changeNode(t, node, "systemctl service-watchdogs no; systemctl kill --kill-whom=main --signal=STOP "+unit, continueScript(unit))
+	f.changeNode(t, node, "install -D /dev/null "+noWatchdogFile+" -m 0644; printf '[Service]\\nWatchdogSec=0\\n' >"+noWatchdogFile+
+		"; systemctl daemon-reload; systemctl restart holdfast-takeover", restoreWatchdog)
+	waitUntil(t, f.timeout, "holdfast-takeover on "+node+" to publish its server", func(ctx context.Context) (string, bool) {
+		out, err := f.Exec(ctx, node, "attrd_updater", "--query", "--name=holdfast-member")
+		return out, err == nil && strings.Contains(out, `value="`+node+`"`)
+	})
+	f.waitSuccessor(t, vip)
+	f.run(t, node, "systemctl", "kill", "--kill-whom=main", "--signal=STOP", "holdfast-takeover")
+	return strings.TrimSpace(f.run(t, node, "systemctl", "show", "--value", "--property=MainPID", "holdfast-takeover"))
 }
 
-// continueService undoes suspendWithoutWatchdog.
-func (f *fixture) continueService(t *testing.T, node, unit string) {
+func (f *fixture) continueTakeover(t *testing.T, node string) {
 	t.Helper()
-	f.run(t, node, "sh", "-ec", continueScript(unit))
-}
-
-func continueScript(unit string) string {
-	return "systemctl kill --kill-whom=main --signal=CONT " + unit + "; systemctl service-watchdogs yes"
+	f.run(t, node, "systemctl", "kill", "--kill-whom=main", "--signal=CONT", "holdfast-takeover")
 }
 
 func testHungServices(t *testing.T, f *fixture) {
@@ -43,8 +53,7 @@ func testHungServices(t *testing.T, f *fixture) {
 		out, _ := f.Exec(ctx, node, "systemctl", "show", "--value", "--property=MainPID", unit) // "" after an error
 		return strings.TrimSpace(out)
 	}
-	suspended := mainPID(t.Context(), takeover)
-	f.suspendWithoutWatchdog(t, node, takeover)
+	suspended := f.suspendTakeover(t, node)
 	killed := f.serverPID(t, node)
 	f.run(t, node, "systemctl", "kill", "--kill-whom=main", "--signal=KILL", "mariadb.service")
 	f.waitServerPID(t, node, "a new server", func(pid string) bool { return pid != killed && pid != "0" })
@@ -69,13 +78,15 @@ func testHungServices(t *testing.T, f *fixture) {
 		}
 		f.checkMoves(t, when, begin, 0)
 	}
-	f.continueService(t, node, takeover)
+	f.continueTakeover(t, node)
 	f.waitFile(t, node, "/run/holdfast/takeover.json", `"PID":`+f.serverPID(t, node)+",")
 	checkUndisturbed("after SIGCONT")
 	if now := mainPID(t.Context(), takeover); now != suspended {
 		t.Errorf("the process %s has not continued, but was replaced by %s", suspended, now)
 	}
 
+	f.run(t, node, "sh", "-ec", restoreWatchdog)
+	checkUndisturbed("after a restart")
 	units, before := []string{takeover, "holdfast-unblock", "holdfast-cluster", "holdfast-crmbridge"}, map[string]string{}
 	for _, unit := range units {
 		before[unit] = mainPID(t.Context(), unit)

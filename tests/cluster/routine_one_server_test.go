@@ -149,7 +149,7 @@ func testSingleWriter(t *testing.T, f *fixture) {
 	})
 
 	// The server restarts while no service looks after it.
-	f.suspendWithoutWatchdog(t, holder, "holdfast-takeover")
+	f.suspendTakeover(t, holder)
 	f.run(t, holder, "pcs", "resource", "ban", "galera-clone", holder)
 	f.waitUnitsDown(t, holder)
 	f.forceSST(t, holder)
@@ -158,7 +158,7 @@ func testSingleWriter(t *testing.T, f *fixture) {
 	if got := f.runSQL(t, holder, "SELECT @@global.wsrep_sync_wait, CONCAT(@@read_only) IN ('1', 'ON')"); got != "7\t1" {
 		t.Errorf("the new server has wsrep_sync_wait and read_only %q, want 7 and 1", got)
 	}
-	f.continueService(t, holder, "holdfast-takeover")
+	f.continueTakeover(t, holder)
 	f.waitHealthy(t, holder)
 	f.moveFloatingIPTo(t, holder)
 	f.checkWriters(t, holder)

@@ -170,7 +170,7 @@ func testFrozenSources(t *testing.T, f *fixture) {
 	holder, others := f.holder(t)
 	f.waitVerdicts(t, others[0], verdict.OK, "on "+holder)
 
-	f.suspendWithoutWatchdog(t, others[1], "holdfast-takeover")
+	f.suspendTakeover(t, others[1])
 	f.waitVerdicts(t, others[0], verdict.Warning, "holdfast-takeover.service hangs on "+others[1])
 	f.undoChanges(t, others[1])
 	f.waitVerdicts(t, others[0], verdict.OK, "would survive")
