@@ -28,8 +28,8 @@ func allOwnedOptions() []ownedOptions {
 			"For other options of Galera, see \"Change a server option\" in handbook.md"},
 		{"event_scheduler", "is stored in the cluster; delete the line, and set it with SET GLOBAL through the floating IP"},
 		{"wsrep_on=on,1 wsrep_provider wsrep_notify_cmd wsrep_new_cluster wsrep_start_position wsrep_recover wsrep_status_file " +
-			"wsrep_ignore_apply_errors wsrep_desync=off,0 wsrep_reject_queries=none wsrep_auto_increment_control auto_increment_increment " +
-			"auto_increment_offset binlog_format=row innodb_autoinc_lock_mode=2 default_storage_engine=innodb " +
+			"wsrep_ignore_apply_errors wsrep_desync=off,0 wsrep_reject_queries=none wsrep_auto_increment_control " +
+			"auto_increment_increment auto_increment_offset binlog_format=row innodb_autoinc_lock_mode=2 default_storage_engine=innodb " +
 			"server_id=1 gtid_domain_id=1 wsrep_gtid_mode=on,1 wsrep_gtid_domain_id=0 log_slave_updates=on,1 user=mysql",
 			"is managed by Holdfast" + remove},
 		{"innodb_flush_log_at_trx_commit=1 sync_binlog=1", "can lose acknowledged writes with another value than 1" + remove},
@@ -42,6 +42,7 @@ func allOwnedOptions() []ownedOptions {
 		{"skip_grant_tables=off,0", "would let anybody log in" + remove},
 		{"port socket pid_file datadir innodb_data_home_dir innodb_log_group_home_dir innodb_undo_directory aria_log_dir_path " +
 			"wsrep_node_incoming_address wsrep_sst_receive_address", "cannot change in a rolling restart" + local},
+		{"wsrep_sst_auth wsrep_sst_donor", "can break the state transfers of all nodes, which a trial start does not show" + local},
 	}
 }
 

@@ -13,7 +13,8 @@ func TestParseServerFile(t *testing.T) {
 	const want = "[mariadbd]\nslow_query_log\ninit_connect=\"DO '#'\"\n[mariadbd-11.8]\nbinlog_format=ROW\n"
 	for _, text := range []string{
 		want,
-		"\ufeff[MySQLd] # all\r\n Slow-Query-Log\t\r\n\r\ninit_connect\u00a0= \"DO '#'\" # it's\r\n; old\r\n[mariadb-11.8]\r\nbinlog_format = ROW",
+		"\ufeff[MySQLd] # all\r\n Slow-Query-Log\t\r\n\r\ninit_connect\u00a0= \"DO '#'\" # it's\r\n" +
+			"; old\r\n[mariadb-11.8]\r\nbinlog_format = ROW",
 		"slow_query_log # on\rinit-connect=\"DO '#'\"\r[mysqld-11.8]\rbinlog_format=ROW\r",
 	} {
 		if got, err := config.ParseServerFile(text); err != nil || got.String() != want {
@@ -27,10 +28,13 @@ func TestParseServerFile(t *testing.T) {
 		"init_connect='sesame":      "close its quotes",
 		"loose-wsrep-on=OFF":        "wsrep_on is managed",
 		"skip-sync-binlog":          "can lose acknowledged writes",
+		"wsrep-sst-auth=a:sesame":   "80-local.cnf on the node that needs it",
+		"wsrep_sst_donor=db1":       "80-local.cnf on the node that needs it",
 		"skip_networking":           "would lock the clients out",
 		"wsrep_provider_options=a=": "set GCACHE_SIZE",
 	} {
-		if _, err := config.ParseServerFile(text); err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "sesame") {
+		_, err := config.ParseServerFile(text)
+		if err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "sesame") {
 			t.Errorf("%q: %v, want %s", text, err, want)
 		}
 	}
