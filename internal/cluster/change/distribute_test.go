@@ -235,3 +235,13 @@ func TestNewNodeGetsTheOptions(t *testing.T) {
 	w.expectVariable("long_query_time", "2 2 2 2")
 	p.expect(w.node("db4").Read(config.ServerFile) == "long_query_time=2", "a copy of server.cnf")
 }
+
+func TestDeletedLastOptionIsAnEdit(t *testing.T) {
+	t.Parallel()
+	w := newSharingCluster(t)
+	w.node("db1").write(config.ServerFile, "long_query_time=2")
+	w.do("db1", "migrate").succeeds()
+	w.node("db2").write(config.ServerFile, "#long_query_time=2")
+	p := w.do("db1", "migrate").fails("server.cnf of db2 has other options than that of db1 (long_query_time)")
+	p.expect(w.node("db2").Read(config.ServerFile) == "#long_query_time=2", "the edit of db2")
+}

@@ -49,7 +49,9 @@ func Merge(o *state.Observation, p state.Proposal) (settings string, err error) 
 		return "", fmt.Errorf("%s and %s have different values for %s%s", p.From, o.Node, strings.Join(conflicts, ", "), remedy)
 	}
 	own, err := config.ParseServerFile(o.Read(config.ServerFile))
-	if differing := own.Changed(p.New.Options); err != nil || len(own) > 0 && len(own.Changed(p.Base.Options)) > 0 && len(differing) > 0 {
+	// A file without options is an edit only if this node has had some.
+	isEdited := len(own)+len(o.Record().Options) > 0 && len(own.Changed(p.Base.Options)) > 0
+	if differing := own.Changed(p.New.Options); err != nil || isEdited && len(differing) > 0 {
 		return "", fmt.Errorf("%s of %s has other options than that of %s (%s)%s",
 			config.ServerFile, o.Node, p.From, describe(differing, err), remedy)
 	}
