@@ -126,12 +126,12 @@ func TestEditIsRefusedBeforeAnyChange(t *testing.T) {
 	options := func(text string) func(*world) { return func(w *world) { w.node("db1").write(config.ServerFile, text) } }
 	setting := func(line string) func(*world) { return func(w *world) { w.node("db1").editSettings(line) } }
 	for want, edit := range map[string]func(*world){
-		"does not accept its options: unknown variable 'typo=1'": options("typo=1"),
-		"unknown variable 'typo_password=********'":              options("typo_password=sesame"),
-		"line 2: sync_binlog can lose acknowledged writes":       options("\nsync-binlog=0"),
-		"with PROMOTE_TIMEOUT=1, no server":                      setting("PROMOTE_TIMEOUT=1\n"),
-		"the broadcast address of 192.0.2.0/24":                  setting("READERS=192.0.2.255\n"),
-		"BACKUP_STORE is inside of /var/lib/mysql":               setting("BACKUP_STORE=/var/lib/mysql/store\nBACKUP_PASSWORD=x\n"),
+		"does not accept its options: unknown variable 'typo';": options("typo=1"),
+		"unknown variable 'typo_sst_auht';":                     options("typo_sst_auht=user:sesame"),
+		"line 2: sync_binlog can lose acknowledged writes":      options("\nsync-binlog=0"),
+		"with PROMOTE_TIMEOUT=1, no server":                     setting("PROMOTE_TIMEOUT=1\n"),
+		"the broadcast address of 192.0.2.0/24":                 setting("READERS=192.0.2.255\n"),
+		"BACKUP_STORE is inside of /var/lib/mysql":              setting("BACKUP_STORE=/var/lib/mysql/store\nBACKUP_PASSWORD=x\n"),
 		"GCACHE_SIZE=4096M, the server of db3 needs 4096 MB more on /srv, where only 2500": func(w *world) {
 			w.node("db1").editSettings("GCACHE_SIZE=4G\n")
 			w.node("db3").answers["--output=avail"] = state.Result{Stdout: "Avail Size Mounted on\n 2500 3000 /srv\n"}

@@ -34,6 +34,8 @@ type Evaluation struct {
 var (
 	logPrefix = regexp.MustCompile(`^[\d-]+ +[\d:]+ +\d+ |Buffered \w+: |(/\S+/)?mariadbd: `)
 	complaint = regexp.MustCompile(`\[ERROR\]|wasn't recognized|value \S+ adjusted to`)
+	// unknownOption matches an option whose name cannot show whether its value is a secret. The value can have several lines.
+	unknownOption = regexp.MustCompile(`(?ms)((?:unknown|ambiguous) (?:variable|option) '[\w.-]*)[^\w.'-].*?('(?: \([\w, -]+\))?)$`)
 )
 
 // Evaluate lets the server parse its option files as if some of them had another text, and last followed them. It writes no
@@ -49,7 +51,7 @@ func (o *Observation) Evaluate(files map[string]string, last string) Evaluation 
 		for name, value := range options.ParseHelp(result.Stdout) {
 			e.Variables[strings.ToLower(name)] = value
 		}
-		for line := range strings.Lines(result.Stderr) {
+		for line := range strings.Lines(withoutUnknownValues(result.Stderr)) {
 			if complaint.MatchString(line) || len(e.Variables) == 0 && !strings.Contains(line, "[Warning]") {
 				e.Complaints = append(e.Complaints, plainLogLine(line))
 			}
@@ -57,6 +59,8 @@ func (o *Observation) Evaluate(files map[string]string, last string) Evaluation 
 		return e
 	})
 }
+
+func withoutUnknownValues(log string) string { return unknownOption.ReplaceAllString(log, "$1$2") }
 
 func plainLogLine(line string) string {
 	return strings.TrimSpace(strings.NewReplacer("[ERROR] ", "", "[Warning] ", "").Replace(logPrefix.ReplaceAllString(line, "")))

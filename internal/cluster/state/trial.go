@@ -43,7 +43,7 @@ func (o *Observation) StartFailure(t Trial, c Cluster) string {
 		return ""
 	}
 	var reasons []string
-	for line := range strings.Lines(journal) {
+	for line := range strings.Lines(withoutUnknownValues(journal)) {
 		if reason := plainLogLine(line); reason == "Aborting" && len(reasons) > 0 {
 			break
 		} else if strings.Contains(line, "[ERROR]") && !slices.Contains(reasons, reason) {
