@@ -245,3 +245,24 @@ func TestDeletedLastOptionIsAnEdit(t *testing.T) {
 	p := w.do("db1", "migrate").fails("server.cnf of db2 has other options than that of db1 (long_query_time)")
 	p.expect(w.node("db2").Read(config.ServerFile) == "#long_query_time=2", "the edit of db2")
 }
+
+func TestOneApplierStays(t *testing.T) {
+	t.Parallel()
+	w := newSharingCluster(t)
+	w.node("db1").write(config.ServerFile, "wsrep_slave_threads=8")
+	w.do("db1", "migrate").succeeds().prints("without a restart")
+
+	w.log = nil
+	w.sets["agent"] = map[string][2]string{"agent-one-applier": {"galera-one-applier", "db3 1452"}}
+	w.onAll(func(m *machine) { m.server.variables[state.Appliers] = "1" })
+	w.expectNothingPending()
+	w.node("db1").write(config.ServerFile, "wsrep_slave_threads=8\nlong_query_time=2")
+	w.do("db1", "migrate").succeeds().prints("without a restart")
+	w.expectVariable(state.Appliers, "1 1 1")
+
+	w.log = nil
+	w.node("db1").write(config.ServerFile, "wsrep_slave_threads=16\nlong_query_time=2")
+	w.do("db1", "migrate").succeeds()
+	w.expectEvents("set", "")
+	w.expectEvents("start", "db2 db3 db1")
+}

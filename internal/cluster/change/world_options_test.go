@@ -16,7 +16,9 @@ var (
 	optionInFile = regexp.MustCompile(`(?m)^(\w+) *= *"?([^"\n]*)`)
 	assignedName = regexp.MustCompile("GLOBAL `(\\w+)` = '?([^',;]*)")
 	// variableTypes has the dynamic variables.
-	variableTypes = map[string]string{"long_query_time": "DOUBLE", "slow_query_log_file": "VARCHAR", "innodb_io_capacity": "INT"}
+	variableTypes = map[string]string{
+		"long_query_time": "DOUBLE", "slow_query_log_file": "VARCHAR", "innodb_io_capacity": "INT", state.Appliers: "INT",
+	}
 )
 
 func variablesOf(files string) map[string]string {

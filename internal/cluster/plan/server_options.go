@@ -9,6 +9,7 @@ import (
 
 	"holdfast/internal/cluster/config"
 	"holdfast/internal/cluster/state"
+	"holdfast/internal/nodestate"
 	"holdfast/internal/sqltext"
 )
 
@@ -79,6 +80,16 @@ func isSettable(name string, v state.Variable) bool {
 	return v.IsDynamic && !isOffForGood && name != "tcp_nodelay" && !strings.HasPrefix(name, "innodb_monitor_")
 }
 
+// isHeldByAgent reports whether the agent may override a variable. When that ends, the agent restores the value that it has
+// saved, and only a restart gives it a new one.
+func isHeldByAgent(o *state.Observation, name string) bool {
+	if name != state.Appliers {
+		return false
+	}
+	c, err := o.Cluster()
+	return err != nil || c.Property(nodestate.Name(state.Galera, nodestate.OneApplier), "") != ""
+}
+
 // isMisreported reports whether mariadbd --help can print another value than the server gets at its start.
 func isMisreported(name string, isSet bool) bool {
 	return slices.Contains([]string{"aria_checkpoint_interval", "aria_recover_options"}, name) ||
@@ -120,7 +131,8 @@ func Assignments(o *state.Observation, wanted config.ServerOptions, also []strin
 		v := running[name]
 		lacksFlag := v.Type == "FLAGSET" && !hasFlags(value, slices.Concat(wanted.Of(option), o.SharedOptions().Of(option)))
 		switch {
-		case isListed && isSettable(name, v) && !hasEscape && !lacksFlag && !isMisreported(name, len(wanted.Of(option)) > 0):
+		case isListed && isSettable(name, v) && !isHeldByAgent(o, name) &&
+			!hasEscape && !lacksFlag && !isMisreported(name, len(wanted.Of(option)) > 0):
 			if v.Type == "BOOLEAN" {
 				value = cmp.Or(map[string]string{"TRUE": "ON", "FALSE": "OFF"}[value], value)
 			}
