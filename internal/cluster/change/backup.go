@@ -23,7 +23,7 @@ func (t Task) prepareBackups() step.Plan {
 		for _, f := range files {
 			plans = append(plans,
 				step.If(!o.Exists(path.Dir(f.Path)), step.Quiet("mkdir", "-p", path.Dir(f.Path))),
-				step.If(o.Exists(f.Path), step.Change("old "+f.Path+" copied to "+f.Path+".old", "cp", "--preserve", f.Path, f.Path+".old")),
+				copyToOld(o, f.Path),
 				step.One(step.Step{Write: &step.Write{Path: f.Path, Text: f.Text, IsPrivate: true}, IsChange: true, Message: f.Path + " written"}))
 		}
 		return step.Sequence(plans...)

@@ -139,10 +139,14 @@ func Receive(p state.Proposal) step.Plan {
 		record.Settings = config.ReadLines(text)
 		return step.Sequence(applyOptions(o, p),
 			each(plan.ChangedFiles(o, p, text), func(path string) step.Plan {
-				return step.One(step.Step{Write: &step.Write{Path: path, Text: texts[path], IsPrivate: true}, IsChange: true})
+				return step.Sequence(copyToOld(o, path), writeText(path, texts[path]))
 			}),
 			writePrivate(o, state.RecordFile, record))
 	})
+}
+
+func writeText(path, text string) step.Plan {
+	return step.One(step.Step{Write: &step.Write{Path: path, Text: text, IsPrivate: true}, IsChange: true})
 }
 
 // applyOptions gives the running server the options of a proposal, unless one of them needs a restart.

@@ -110,7 +110,12 @@ func (t Task) writeOptionFile(encryption string, isApplied bool) step.Plan {
 			write.Modified = file.Modified
 		}
 		return step.Sequence(
-			step.If(file.Exists, step.Change("old "+path+" copied to "+path+".old", "cp", "--preserve", path, path+".old")),
+			copyToOld(o, path),
 			step.One(step.Step{Write: &write, IsChange: true, Message: path + " written; a running server reads the file at its next start"}))
 	})
+}
+
+// copyToOld saves a file that is about to be replaced.
+func copyToOld(o *state.Observation, path string) step.Plan {
+	return step.If(o.Exists(path), step.Change("old "+path+" copied to "+path+".old", "cp", "--preserve", path, path+".old"))
 }
