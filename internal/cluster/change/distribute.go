@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"maps"
+	"reflect"
 	"slices"
 	"strings"
 	"time"
@@ -47,7 +48,8 @@ func (all judgements) any(condition func(*state.Judgement) bool) bool {
 func (t Task) requireConsent(all judgements) step.Plan {
 	older := where(t.Names(), func(node string) bool { j, hasAnswered := all[node]; return hasAnswered && j == nil })
 	if len(older) > 0 {
-		return step.Failf("Holdfast is older on %s; upgrade its packages on all nodes, and then run: holdfast-cluster migrate", list(older))
+		return step.Failf("Holdfast is older on %s; upgrade its packages on all nodes, and then run: holdfast-cluster migrate",
+			list(older))
 	}
 	return step.Sequence(
 		each(t.Names(), func(node string) step.Plan {
@@ -129,20 +131,72 @@ func (t Task) send(p state.Proposal, nodes []string, failed func(node, reason st
 
 // Receive stores a proposal on this node. The server is first, because it may refuse a value, and the record is last.
 func Receive(p state.Proposal) step.Plan {
+	if p.Undoes != "" {
+		return restorePrevious(p)
+	}
 	return step.Decide(func(o *state.Observation) step.Plan {
 		text, err := plan.Merge(o, p)
 		if err != nil {
 			return refuse(err.Error())
 		}
 		texts := map[string]string{config.File: text, config.ServerFile: p.New.ServerFile}
-		record := p.New
-		record.Settings = config.ReadLines(text)
-		return step.Sequence(applyOptions(o, p),
-			each(plan.ChangedFiles(o, p, text), func(path string) step.Plan {
+		paths, record := plan.ChangedFiles(o, p, text), p.New
+		record.Settings = plan.RecordedSettings(o, p, text)
+		return step.Sequence(savePrevious(o, p, paths), applyOptions(o, p),
+			each(paths, func(path string) step.Plan {
 				return step.Sequence(copyToOld(o, path), writeText(path, texts[path]))
 			}),
 			writePrivate(o, state.RecordFile, record))
 	})
+}
+
+// savePrevious saves what a proposal replaces: the files with some paths, the record, and the options of the server.
+func savePrevious(o *state.Observation, p state.Proposal, paths []string) step.Plan {
+	previous := o.Previous()
+	last := previous.Proposal
+	// After an interrupted run, the node already has the edit, and the texts from before that run must stay.
+	isRepeated := len(paths) == 0 && last.From == p.From && reflect.DeepEqual(last.Base, p.Base) && reflect.DeepEqual(last.New, p.New)
+	if !isRepeated {
+		previous = state.Previous{Files: map[string][]byte{}, Options: o.SharedOptions()}
+		for _, path := range slices.Concat(paths, []string{state.RecordFile}) {
+			previous.Files[path] = []byte(o.Read(path))
+		}
+	}
+	previous.Proposal = p
+	return writePrivate(o, state.PreviousFile, previous)
+}
+
+// restorePrevious carries out [state.Proposal.Reversed]. It does nothing on a node that has not begun to store the proposal.
+func restorePrevious(p state.Proposal) step.Plan {
+	return step.Decide(func(o *state.Observation) step.Plan {
+		previous := o.Previous()
+		if previous.Proposal.ID() != p.Undoes {
+			return nil
+		}
+		p := p
+		p.New.Options = previous.Options
+		restore := func(path string) step.Plan {
+			text := string(previous.Files[path])
+			return step.If(o.Read(path) != text,
+				step.If(path != state.RecordFile, copyToOld(o, path)), // somebody may have edited it meanwhile
+				step.If(text == "", step.Quiet("rm", "-f", path)), step.If(text != "", writeText(path, text)))
+		}
+		return step.Sequence(each(slices.Sorted(maps.Keys(previous.Files)), restore), applyOptions(o, p),
+			step.Quiet("rm", "-f", state.PreviousFile))
+	})
+}
+
+// recordSettings is for a command that needs the same edit of some keys on every node. That edit is then none for migrate.
+func (t Task) recordSettings(keys ...string) step.Plan {
+	return t.unlessDry(step.Decide(func(o *state.Observation) step.Plan {
+		record, own := o.Record(), config.ReadLines(t.readSettings(o))
+		changed := where(own.Changed(record.Settings), func(key string) bool { return slices.Contains(keys, key) })
+		if record.Settings == nil || own == nil || len(changed) == 0 {
+			return nil
+		}
+		record.Settings = record.Settings.With(own, changed)
+		return writePrivate(o, state.RecordFile, record)
+	}))
 }
 
 func writeText(path, text string) step.Plan {

@@ -5,8 +5,10 @@ import (
 	"maps"
 	"strings"
 	"testing"
+	"time"
 
 	"holdfast/internal/cluster/config"
+	"holdfast/internal/cluster/plan"
 	"holdfast/internal/cluster/state"
 )
 
@@ -104,7 +106,8 @@ func TestEditsThatNeedARestart(t *testing.T) {
 	w.node("db3").write(config.ServerFile, "back_log=77\n")
 	w.after("pcs node unstandby", func(p *process) {
 		w.onAll(func(m *machine) {
-			p.expect(strings.Contains(m.Read(state.OptionFile), "gcache.size=512M") == (m == p.machine), "new files only on the first node")
+			isNew := strings.Contains(m.Read(state.OptionFile), "gcache.size=512M")
+			p.expect(isNew == (m == p.machine), "new files only on the first node")
 		})
 	})
 	w.do("db3", "migrate").succeeds().prints("db1: " + config.File + " and " + config.ServerFile + " copied from db3")
@@ -236,6 +239,8 @@ func TestNewNodeGetsTheOptions(t *testing.T) {
 	p := w.do("db4 db1", "add db4").succeeds()
 	w.expectVariable("long_query_time", "2 2 2 2")
 	p.expect(w.node("db4").Read(config.ServerFile) == "long_query_time=2", "a copy of server.cnf")
+	record := w.node("db1").observe().Record()
+	p.expect(len(config.ReadLines(w.settingsText).Changed(record.Settings)) == 0, "the new node in the record")
 }
 
 func TestDeletedLastOptionIsAnEdit(t *testing.T) {
@@ -267,4 +272,51 @@ func TestOneApplierStays(t *testing.T) {
 	w.do("db1", "migrate").succeeds()
 	w.expectEvents("set", "")
 	w.expectEvents("start", "db2 db3 db1")
+}
+
+func TestUndoRestoresWhatEachNodeHad(t *testing.T) {
+	t.Parallel()
+	for name, change := range map[string]func(*machine){
+		"old record": func(m *machine) { m.write(config.File, m.settingsText+"ALERT_COMMAND=/bin/true\n") },
+		"no record": func(m *machine) {
+			delete(m.files, state.RecordFile)
+			m.write(config.File, m.settingsText+"ALERT_COMMAND=/bin/"+m.name+"\n")
+			m.write(config.ServerFile, "# f\xfcr "+m.name+"\r\n")
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			w := newSharingCluster(t)
+			w.onAll(change)
+			w.node("db1").write(config.ServerFile, "default_time_zone="+noZone)
+			before, record := w.etc(threeNodes), w.node("db3").Read(state.RecordFile)
+			p := w.do("db1", "migrate --force").fails("runs with its old ones again")
+			p.expect(maps.Equal(before, w.etc(threeNodes)) && w.node("db3").Read(state.RecordFile) == record, "the old files")
+		})
+	}
+}
+
+func TestUndoAfterAnInterruptedDistribution(t *testing.T) {
+	t.Parallel()
+	w := newSharingCluster(t)
+	before, m := w.etc("db2 db3"), w.node("db1")
+	m.write(config.ServerFile, "default_time_zone="+noZone)
+	first, err := plan.NewProposal(m.observe(), w.settingsText, false)
+	if err != nil {
+		t.Fatal(err)
+	}
+	first.At = first.At.Add(-time.Minute)
+	m.sendFiles([]string{"db2"}, m.observe().Seal(first))
+	p := w.do("db1", "migrate").fails("runs with its old ones again")
+	p.expect(maps.Equal(before, w.etc("db2 db3")), "the files from before the first run")
+}
+
+func TestEditOutlastsTheMigrationOfAnotherNode(t *testing.T) {
+	t.Parallel()
+	w := newSharingCluster(t)
+	w.node("db2").write(config.File, w.settingsText+"ALERT_COMMAND=/bin/true\n")
+	w.node("db1").write(config.ServerFile, "long_query_time=2")
+	w.do("db1", "migrate").succeeds().prints("db2 keeps another value than db1 for ALERT_COMMAND")
+	p := w.do("db2", "migrate").succeeds()
+	p.expect(strings.Contains(w.node("db3").Read(config.File), "ALERT_COMMAND=/bin/true"), "the edit of db2 on db3")
 }

@@ -31,6 +31,7 @@ func (t Task) Encrypt() step.Plan {
 		t.runStep(plan.Encrypted, t.writeOptionFile(plan.Encrypted, true), t.setSuspectTimeout(t.SuspectTimeout)))
 	return step.Sequence(
 		t.requirePackages(), t.requireMember(), t.requireNoOtherRequest(), step.Decide(t.requireOwnOptions),
+		t.recordSettings("ENCRYPTION"),
 		t.decide(func(o *state.Observation, c state.Cluster) step.Plan {
 			if plan.EncryptionStep(t.Settings, o) != plan.Encrypted || !hasTaken(c, t.Node, plan.Encrypted) {
 				return steps

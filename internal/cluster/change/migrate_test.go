@@ -57,7 +57,8 @@ func TestMigrate(t *testing.T) {
 	if got := w.pending("db2"); !strings.Contains(got, "Corosync's token") || !strings.Contains(got, "wsrep_mode of db1 db2 db3") || !strings.HasSuffix(got, "run: holdfast-cluster migrate") {
 		t.Errorf("pending: %s", got)
 	}
-	dry := w.do("db2", "migrate --dry-run").succeeds().runs("pcs node standby db2", "wsrep_notify_cmd", "SET GLOBAL wsrep_mode", "early_takeover=true", "cib-push", "totem token=1000")
+	dry := w.do("db2", "migrate --dry-run").succeeds().
+		runs("pcs node standby db2", "wsrep_notify_cmd", "SET GLOBAL wsrep_mode", "early_takeover=true", "cib-push", "totem token=1000")
 	dry.expect(dry.hasChanged && len(w.log) == 0, "a change that is only printed")
 	w.do("db2", "migrate").succeeds()
 	w.expectMigrated("5", "true", "500", "1000", plan.Mode)

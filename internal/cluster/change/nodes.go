@@ -38,8 +38,12 @@ func (t Task) ChangeNode(verb, name string) step.Plan {
 		if !t.HasNode(n.subject) {
 			return step.One(step.Step{Err: config.Errorf("%s is not in NODES=%s; on every node, add it to NODES, and set its fence options", n.subject, t.Value("NODES"))})
 		}
-		return step.Sequence(t.Prepare(), step.Decide(n.join))
+		return step.Sequence(t.Prepare(), n.recordNodes(), step.Decide(n.join))
 	})
+}
+
+func (n nodeChange) recordNodes() step.Plan {
+	return n.recordSettings("NODES", "FENCE_OPTIONS_"+n.subject)
 }
 
 func (n nodeChange) join(o *state.Observation) step.Plan {
@@ -93,7 +97,7 @@ func (n nodeChange) remove(o *state.Observation) step.Plan {
 			step.If(!isLeaving, n.endOwnTurn()), n.advise())
 	})
 	return step.Sequence(
-		step.If(!isLeaving, n.Prepare()),
+		step.If(!isLeaving, n.Prepare(), n.recordNodes()),
 		step.If(!isLeaving || o.Corosync() != "", n.requireQuorum("First run on one of them: holdfast-cluster "+n.Action+". Then"), removeMember),
 		step.If(isLeaving, step.Decide(n.resetMachine)),
 		step.Summarize(n.subject+" is not a node of the cluster any more"),

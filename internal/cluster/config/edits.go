@@ -48,6 +48,19 @@ func (l Lines) Changed(old Lines) []string {
 	return slices.DeleteFunc(keys, func(key string) bool { return l.value(key) == old.value(key) })
 }
 
+// With returns a copy in which some keys have the lines of other.
+func (l Lines) With(other Lines, keys []string) Lines {
+	result := Lines{}
+	maps.Copy(result, l)
+	for _, key := range keys {
+		delete(result, key)
+		if line, isSet := other[key]; isSet {
+			result[key] = line
+		}
+	}
+	return result
+}
+
 // Merge returns the text of a file with the changes from base to edited. Its other lines stay as they are. A setting
 // that has a third value in the file is a conflict, and gets the new value too.
 func Merge(text string, base, edited Lines) (merged string, conflicts []string, err error) {

@@ -50,7 +50,8 @@ func shortPromotion(s config.Settings) string {
 	if s.PromoteTimeout >= least {
 		return ""
 	}
-	return fmt.Sprintf("with PROMOTE_TIMEOUT=%d, no server has the time to start the cluster; set %d or more (seconds), or delete the line",
+	return fmt.Sprintf("with PROMOTE_TIMEOUT=%d, no server has the time to start the cluster; "+
+		"set %d or more (seconds), or delete the line",
 		s.PromoteTimeout, least)
 }
 

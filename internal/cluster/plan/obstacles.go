@@ -55,7 +55,8 @@ func abbreviation(shared config.ServerOptions, variables map[string]string) stri
 	for _, option := range shared.Changed(nil) {
 		name := variableOf(option, variables)
 		if _, isWhole := variables[name]; !isWhole && config.AbbreviatedOption(name) != "" {
-			return fmt.Sprintf("%s in %s can stand for %s; write the whole name", option, config.ServerFile, config.AbbreviatedOption(name))
+			return fmt.Sprintf("%s in %s can stand for %s; write the whole name",
+				option, config.ServerFile, config.AbbreviatedOption(name))
 		}
 	}
 	return ""
@@ -65,7 +66,8 @@ func abbreviation(shared config.ServerOptions, variables map[string]string) stri
 func changedFormat(o *state.Observation, old, wanted map[string]string) string {
 	for _, name := range []string{"innodb_page_size", "lower_case_table_names"} {
 		if value, isKnown := old[name]; isKnown && value != wanted[name] && o.Corosync().IsCluster() {
-			return fmt.Sprintf("%s=%s does not suit the data of %s, which have %s; undo that edit of %s. Another value needs a new cluster",
+			return fmt.Sprintf("%s=%s does not suit the data of %s, which have %s; undo that edit of %s. "+
+				"Another value needs a new cluster",
 				name, wanted[name], o.Node, value, config.ServerFile)
 		}
 	}

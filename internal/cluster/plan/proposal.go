@@ -79,6 +79,16 @@ func ChangedFiles(o *state.Observation, p state.Proposal, settings string) (path
 	return paths
 }
 
+// RecordedSettings returns the settings for the record of this node, whose cluster.conf has a text with a proposal. An edit that
+// the sender lacks stays an edit, so that migrate on this node still finds it.
+func RecordedSettings(o *state.Observation, p state.Proposal, settings string) config.Lines {
+	own, recorded := config.ReadLines(settings), o.Record().Settings
+	if recorded == nil || p.New.Settings == nil {
+		return own
+	}
+	return own.With(recorded, own.Changed(p.New.Settings))
+}
+
 // LiveAssignments returns [Assignments] for a proposal.
 func LiveAssignments(o *state.Observation, p state.Proposal) (all []Assignment, isComplete bool) {
 	return Assignments(o, p.New.Options, p.New.Options.Changed(p.Base.Options))
@@ -124,6 +134,11 @@ func assume(o *state.Observation, q state.Question, sealed string) (*state.Obser
 	}
 	j := Judge(s, o, p)
 	j.Files = files
+	// Without a record, or with one that is out of date, an edit on the sender can go unnoticed.
+	if keys := config.ReadLines(text).Changed(p.New.Settings); p.New.Settings != nil && len(keys) > 0 {
+		j.Warnings = append(j.Warnings, fmt.Sprintf("%s keeps another value than %s for %s; unless that is meant, "+
+			"run holdfast-cluster migrate --force on the node whose file is right", o.Node, p.From, strings.Join(keys, ", ")))
+	}
 	return o, j
 }
 

@@ -20,6 +20,8 @@ const (
 	// RecordFile has the [Version] that this node had after the last distribution. So migrate can tell an edit from a file that is
 	// out of date.
 	RecordFile = PrivateDirectory + "/distributed.json"
+	// PreviousFile has the [Previous] of the last proposal that this node has stored.
+	PreviousFile = PrivateDirectory + "/previous.json"
 	// PrivateDirectory has files that can contain secrets.
 	PrivateDirectory = "/var/lib/holdfast-cluster"
 	// CorosyncKeyFile is the same on all nodes, and only root can read it.
@@ -52,6 +54,19 @@ func (o *Observation) Record() (v Version) {
 	return v
 }
 
+// Previous is what a node had before it stored a proposal.
+type Previous struct {
+	Proposal Proposal             `json:"proposal"`
+	Files    map[string][]byte    `json:"files"`   // by path; a file need not be in UTF-8, and is empty if it did not exist
+	Options  config.ServerOptions `json:"options"` // that the server used
+}
+
+// Previous returns the content of [PreviousFile]; the zero value if there is none.
+func (o *Observation) Previous() (p Previous) {
+	_ = json.Unmarshal([]byte(o.Read(PreviousFile)), &p) // then there is nothing to undo
+	return p
+}
+
 // Proposal is an edit that migrate brings from one node to the others.
 type Proposal struct {
 	From     string    `json:"from"`
@@ -60,6 +75,7 @@ type Proposal struct {
 	New      Version   `json:"new"`
 	IsForced bool      `json:"forced,omitempty"`  // it also replaces the edits of other nodes
 	IsForNew bool      `json:"for_new,omitempty"` // the node is joining, so its options need no trial
+	Undoes   string    `json:"undoes,omitempty"`  // the ID of the proposal whose [Previous] returns
 }
 
 // ID identifies the proposal in a [Receipt].
@@ -75,7 +91,7 @@ func (p Proposal) HasOptions() bool { return len(p.New.Options.Changed(p.Base.Op
 
 // Reversed returns the proposal that undoes this one.
 func (p Proposal) Reversed() Proposal {
-	return Proposal{From: p.From, At: p.At.Add(time.Nanosecond), Base: p.New, New: p.Base}
+	return Proposal{From: p.From, At: p.At.Add(time.Nanosecond), Base: p.New, New: p.Base, Undoes: p.ID()}
 }
 
 // HasKey reports whether a sealed proposal is private.
