@@ -154,7 +154,8 @@ done, but COMMAND or the last comparison has failed.`,
 			}
 			command := program.Program{Command: []string{"sh", "-c", then}, Stdout: o.Progress, Stderr: o.Progress}
 			if _, err := command.Run(context.WithoutCancel(c.Context())); err != nil {
-				return fmt.Errorf("the switch is done, but the command of --then has failed: %w; point the applications to the cluster", err)
+				return fmt.Errorf("the switch is done, but the command of --then has failed: %w; "+
+					"point the applications to the cluster", err)
 			}
 			return nil
 		}

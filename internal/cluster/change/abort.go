@@ -30,7 +30,8 @@ func (t Task) Abort() step.Plan {
 			r := c.Request()
 			return step.Sequence(
 				t.requireNoOperator(o, c),
-				step.If(r.ID != "", deleteRequest(r).Edit(isChange), t.unlessDry(step.Sayf("holdfast-cluster %s is aborted", r.Command()))),
+				step.If(r.ID != "", deleteRequest(r).Edit(isChange),
+					t.unlessDry(step.Sayf("holdfast-cluster %s is aborted", r.Command()))),
 				t.awaitWorkers(r.ID != ""))
 		}),
 		t.decide(func(o *state.Observation, c state.Cluster) step.Plan {

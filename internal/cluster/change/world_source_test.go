@@ -320,7 +320,8 @@ func (m *machine) status() string {
 	if m.node(m.vip).isPromoted() {
 		add(state.VIP, "Started", m.vip)
 	}
-	return fmt.Sprintf(`<pacemaker-result><summary><current_dc present="true" with_quorum="%t"/></summary><nodes>%s</nodes><resources>%s</resources><node_attributes>%s</node_attributes><failures>%s</failures></pacemaker-result>`,
+	return fmt.Sprintf(`<pacemaker-result><summary><current_dc present="true" with_quorum="%t"/></summary><nodes>%s</nodes>`+
+		`<resources>%s</resources><node_attributes>%s</node_attributes><failures>%s</failures></pacemaker-result>`,
 		2*m.votes() > len(m.members), nodes, resources, attributes, failures)
 }
 

@@ -16,6 +16,7 @@ func TestStore(t *testing.T) {
 		{"wrong key", withStore, answers("unavailable"), "the reason; correct the store, or the settings that begin with BACKUP_"},
 		{"own file", "", answers("read_only"), "the reason; correct the store, or /etc/holdfast/backup.conf"},
 		{"not mounted", withStore, answers("missing"), "the reason"},
-		{"older package", withStore, all(configured, fails("check-store", "unknown command")), "- check-store has failed: unknown command"},
+		{"older package", withStore, all(configured, fails("check-store", "unknown command")),
+			"- check-store has failed: unknown command"},
 	})
 }

@@ -16,7 +16,8 @@ func (o *Observation) downLinks() (down []CorosyncLink) {
 	for line := range strings.Lines(o.Output("corosync-cmapctl", "-m", "stats", "stats.knet.node").Stdout) {
 		var l CorosyncLink
 		var connected int
-		if _, err := fmt.Sscanf(line, "stats.knet.node%d.link%d.connected (u8) = %d", &l.NodeID, &l.Number, &connected); err == nil && connected == 0 {
+		_, err := fmt.Sscanf(line, "stats.knet.node%d.link%d.connected (u8) = %d", &l.NodeID, &l.Number, &connected)
+		if err == nil && connected == 0 {
 			down = append(down, l)
 		}
 	}

@@ -287,13 +287,16 @@ func TestVerdict(t *testing.T) {
 		{"failcount", func(m *machine) { m.Nodes["db3"].Role = ""; failcount(m, "INFINITY") }, 1, safe, "Waiting for the failures of galera on db3 to expire; to try again at once, run: pcs resource cleanup. NODE"},
 		{"low failcount", func(m *machine) { failcount(m, "2") }, 0, safe, "^NODE"},
 		{"disabled", disable, 2, cannot + "no node has the floating IP.", "run: pcs resource enable galera-clone"},
-		{"killed restore", func(m *machine) { disable(m); m.Peers["db3"].Restore = verdict.Restore{Kind: "cluster"} }, 2, cannot + "no node has the floating IP.",
-			"^Waiting for the restore on db3; on db3, run holdfast-backup restore cluster --yes to finish it, or holdfast-backup undo --yes for the old data. NODE"},
+		{"killed restore", func(m *machine) { disable(m); m.Peers["db3"].Restore = verdict.Restore{Kind: "cluster"} },
+			2, cannot + "no node has the floating IP.",
+			"^Waiting for the restore on db3; on db3, run holdfast-backup restore cluster --yes to finish it, " +
+				"or holdfast-backup undo --yes for the old data. NODE"},
 		{"running restore", func(m *machine) {
 			disable(m)
 			m.Write(state.RestoreFile, `{"kind": "cluster", "step": "replacing"}`)
 			m.Locked = []string{state.BackupLockFile}
-		}, 2, cannot + "no node has the floating IP.", "^Waiting for the restore on db1; it still runs, and starts the servers by itself. NODE"},
+		}, 2, cannot + "no node has the floating IP.",
+			"^Waiting for the restore on db1; it still runs, and starts the servers by itself. NODE"},
 		{"the node of a restore is off", func(m *machine) { disable(m); m.SetProperties("holdfast-backup=db3"); delete(m.Peers, "db3") },
 			2, cannot + "no node has the floating IP.", "may have disabled; start db3, and run there: holdfast-backup status. NODE"},
 		{"killed restore of a node", func(m *machine) { withDB3InStandby("db1", "db2")(m); m.Peers["db3"].Restore.Kind = "node" },
@@ -304,7 +307,8 @@ func TestVerdict(t *testing.T) {
 		{"standby of a change", func(m *machine) { withDB3InStandby("db1", "db2")(m); turn(m) },
 			1, atRisk + "Galera has only 2 vote(s).", "^Waiting for the end of holdfast-cluster upgrade;"},
 		{"full /run", func(m *machine) { m.Write("/run", statetest.NoRoom) }, 1, safe, "Warning: there is no room in /run on db1"},
-		{"full /run of a peer", func(m *machine) { m.Peers["db3"].FullDirectories = []string{"/run", "/tmp"} }, 1, safe, "in /run and /tmp on db3"},
+		{"full /run of a peer", func(m *machine) { m.Peers["db3"].FullDirectories = []string{"/run", "/tmp"} },
+			1, safe, "in /run and /tmp on db3"},
 		{"quotes in a reason", func(m *machine) {
 			m.Nodes["db3"].Role = ""
 			m.More = `<failures><failure op_key="galera_start_0" node="db3" exitreason="&amp;quot;a&amp;quot; isn&amp;apos;t"/></failures>`
