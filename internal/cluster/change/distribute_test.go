@@ -5,8 +5,10 @@ import (
 	"maps"
 	"strings"
 	"testing"
+	"time"
 
 	"holdfast/internal/cluster/config"
+	"holdfast/internal/cluster/plan"
 	"holdfast/internal/cluster/state"
 )
 
@@ -104,7 +106,8 @@ func TestEditsThatNeedARestart(t *testing.T) {
 	w.node("db3").write(config.ServerFile, "back_log=77\n")
 	w.after("pcs node unstandby", func(p *process) {
 		w.onAll(func(m *machine) {
-			p.expect(strings.Contains(m.Read(state.OptionFile), "gcache.size=512M") == (m == p.machine), "new files only on the first node")
+			isNew := strings.Contains(m.Read(state.OptionFile), "gcache.size=512M")
+			p.expect(isNew == (m == p.machine), "new files only on the first node")
 		})
 	})
 	w.do("db3", "migrate").succeeds().prints("db1: " + config.File + " and " + config.ServerFile + " copied from db3")
@@ -126,12 +129,12 @@ func TestEditIsRefusedBeforeAnyChange(t *testing.T) {
 	options := func(text string) func(*world) { return func(w *world) { w.node("db1").write(config.ServerFile, text) } }
 	setting := func(line string) func(*world) { return func(w *world) { w.node("db1").editSettings(line) } }
 	for want, edit := range map[string]func(*world){
-		"does not accept its options: unknown variable 'typo=1'": options("typo=1"),
-		"unknown variable 'typo_password=********'":              options("typo_password=sesame"),
-		"line 2: sync_binlog can lose acknowledged writes":       options("\nsync-binlog=0"),
-		"with PROMOTE_TIMEOUT=1, no server":                      setting("PROMOTE_TIMEOUT=1\n"),
-		"the broadcast address of 192.0.2.0/24":                  setting("READERS=192.0.2.255\n"),
-		"BACKUP_STORE is inside of /var/lib/mysql":               setting("BACKUP_STORE=/var/lib/mysql/store\nBACKUP_PASSWORD=x\n"),
+		"does not accept its options: unknown variable 'typo';": options("typo=1"),
+		"unknown variable 'typo_sst_auht';":                     options("typo_sst_auht=user:sesame"),
+		"line 2: sync_binlog can lose acknowledged writes":      options("\nsync-binlog=0"),
+		"with PROMOTE_TIMEOUT=1, no server":                     setting("PROMOTE_TIMEOUT=1\n"),
+		"the broadcast address of 192.0.2.0/24":                 setting("READERS=192.0.2.255\n"),
+		"BACKUP_STORE is inside of /var/lib/mysql":              setting("BACKUP_STORE=/var/lib/mysql/store\nBACKUP_PASSWORD=x\n"),
 		"GCACHE_SIZE=4096M, the server of db3 needs 4096 MB more on /srv, where only 2500": func(w *world) {
 			w.node("db1").editSettings("GCACHE_SIZE=4G\n")
 			w.node("db3").answers["--output=avail"] = state.Result{Stdout: "Avail Size Mounted on\n 2500 3000 /srv\n"}
@@ -164,7 +167,9 @@ func TestForceReplacesOtherEdits(t *testing.T) {
 	w.node("db2").write(config.ServerFile, "long_query_time=2")
 	w.node("db3").write(config.File, w.settingsText+"JOIN=70\n")
 	w.do("db1", "migrate").fails("--force")
-	w.do("db1", "migrate --force").succeeds()
+	p := w.do("db1", "migrate --force").succeeds()
+	p.expect(w.node("db2").Read(config.ServerFile+".old") == "long_query_time=2", "a copy of the options of db2")
+	p.expect(w.node("db3").Read(config.File+".old") == w.settingsText+"JOIN=70\n", "a copy of the settings of db3")
 	w.expectVariable("long_query_time", "1 1 1")
 	w.expectEvents("start", "")
 	w.expectNothingPending()
@@ -234,4 +239,84 @@ func TestNewNodeGetsTheOptions(t *testing.T) {
 	p := w.do("db4 db1", "add db4").succeeds()
 	w.expectVariable("long_query_time", "2 2 2 2")
 	p.expect(w.node("db4").Read(config.ServerFile) == "long_query_time=2", "a copy of server.cnf")
+	record := w.node("db1").observe().Record()
+	p.expect(len(config.ReadLines(w.settingsText).Changed(record.Settings)) == 0, "the new node in the record")
+}
+
+func TestDeletedLastOptionIsAnEdit(t *testing.T) {
+	t.Parallel()
+	w := newSharingCluster(t)
+	w.node("db1").write(config.ServerFile, "long_query_time=2")
+	w.do("db1", "migrate").succeeds()
+	w.node("db2").write(config.ServerFile, "#long_query_time=2")
+	p := w.do("db1", "migrate").fails("server.cnf of db2 has other options than that of db1 (long_query_time)")
+	p.expect(w.node("db2").Read(config.ServerFile) == "#long_query_time=2", "the edit of db2")
+}
+
+func TestOneApplierStays(t *testing.T) {
+	t.Parallel()
+	w := newSharingCluster(t)
+	w.node("db1").write(config.ServerFile, "wsrep_slave_threads=8")
+	w.do("db1", "migrate").succeeds().prints("without a restart")
+
+	w.log = nil
+	w.sets["agent"] = map[string][2]string{"agent-one-applier": {"galera-one-applier", "db3 1452"}}
+	w.onAll(func(m *machine) { m.server.variables[state.Appliers] = "1" })
+	w.expectNothingPending()
+	w.node("db1").write(config.ServerFile, "wsrep_slave_threads=8\nlong_query_time=2")
+	w.do("db1", "migrate").succeeds().prints("without a restart")
+	w.expectVariable(state.Appliers, "1 1 1")
+
+	w.log = nil
+	w.node("db1").write(config.ServerFile, "wsrep_slave_threads=16\nlong_query_time=2")
+	w.do("db1", "migrate").succeeds()
+	w.expectEvents("set", "")
+	w.expectEvents("start", "db2 db3 db1")
+}
+
+func TestUndoRestoresWhatEachNodeHad(t *testing.T) {
+	t.Parallel()
+	for name, change := range map[string]func(*machine){
+		"old record": func(m *machine) { m.write(config.File, m.settingsText+"ALERT_COMMAND=/bin/true\n") },
+		"no record": func(m *machine) {
+			delete(m.files, state.RecordFile)
+			m.write(config.File, m.settingsText+"ALERT_COMMAND=/bin/"+m.name+"\n")
+			m.write(config.ServerFile, "# f\xfcr "+m.name+"\r\n")
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			w := newSharingCluster(t)
+			w.onAll(change)
+			w.node("db1").write(config.ServerFile, "default_time_zone="+noZone)
+			before, record := w.etc(threeNodes), w.node("db3").Read(state.RecordFile)
+			p := w.do("db1", "migrate --force").fails("runs with its old ones again")
+			p.expect(maps.Equal(before, w.etc(threeNodes)) && w.node("db3").Read(state.RecordFile) == record, "the old files")
+		})
+	}
+}
+
+func TestUndoAfterAnInterruptedDistribution(t *testing.T) {
+	t.Parallel()
+	w := newSharingCluster(t)
+	before, m := w.etc("db2 db3"), w.node("db1")
+	m.write(config.ServerFile, "default_time_zone="+noZone)
+	first, err := plan.NewProposal(m.observe(), w.settingsText, false)
+	if err != nil {
+		t.Fatal(err)
+	}
+	first.At = first.At.Add(-time.Minute)
+	m.sendFiles([]string{"db2"}, m.observe().Seal(first))
+	p := w.do("db1", "migrate").fails("runs with its old ones again")
+	p.expect(maps.Equal(before, w.etc("db2 db3")), "the files from before the first run")
+}
+
+func TestEditOutlastsTheMigrationOfAnotherNode(t *testing.T) {
+	t.Parallel()
+	w := newSharingCluster(t)
+	w.node("db2").write(config.File, w.settingsText+"ALERT_COMMAND=/bin/true\n")
+	w.node("db1").write(config.ServerFile, "long_query_time=2")
+	w.do("db1", "migrate").succeeds().prints("db2 keeps another value than db1 for ALERT_COMMAND")
+	p := w.do("db2", "migrate").succeeds()
+	p.expect(strings.Contains(w.node("db3").Read(config.File), "ALERT_COMMAND=/bin/true"), "the edit of db2 on db3")
 }

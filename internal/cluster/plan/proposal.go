@@ -49,7 +49,9 @@ func Merge(o *state.Observation, p state.Proposal) (settings string, err error) 
 		return "", fmt.Errorf("%s and %s have different values for %s%s", p.From, o.Node, strings.Join(conflicts, ", "), remedy)
 	}
 	own, err := config.ParseServerFile(o.Read(config.ServerFile))
-	if differing := own.Changed(p.New.Options); err != nil || len(own) > 0 && len(own.Changed(p.Base.Options)) > 0 && len(differing) > 0 {
+	// A file without options is an edit only if this node has had some.
+	isEdited := len(own)+len(o.Record().Options) > 0 && len(own.Changed(p.Base.Options)) > 0
+	if differing := own.Changed(p.New.Options); err != nil || isEdited && len(differing) > 0 {
 		return "", fmt.Errorf("%s of %s has other options than that of %s (%s)%s",
 			config.ServerFile, o.Node, p.From, describe(differing, err), remedy)
 	}
@@ -75,6 +77,16 @@ func ChangedFiles(o *state.Observation, p state.Proposal, settings string) (path
 		paths = append(paths, config.ServerFile)
 	}
 	return paths
+}
+
+// RecordedSettings returns the settings for the record of this node, whose cluster.conf has a text with a proposal. An edit that
+// the sender lacks stays an edit, so that migrate on this node still finds it.
+func RecordedSettings(o *state.Observation, p state.Proposal, settings string) config.Lines {
+	own, recorded := config.ReadLines(settings), o.Record().Settings
+	if recorded == nil || p.New.Settings == nil {
+		return own
+	}
+	return own.With(recorded, own.Changed(p.New.Settings))
 }
 
 // LiveAssignments returns [Assignments] for a proposal.
@@ -122,6 +134,11 @@ func assume(o *state.Observation, q state.Question, sealed string) (*state.Obser
 	}
 	j := Judge(s, o, p)
 	j.Files = files
+	// Without a record, or with one that is out of date, an edit on the sender can go unnoticed.
+	if keys := config.ReadLines(text).Changed(p.New.Settings); p.New.Settings != nil && len(keys) > 0 {
+		j.Warnings = append(j.Warnings, fmt.Sprintf("%s keeps another value than %s for %s; unless that is meant, "+
+			"run holdfast-cluster migrate --force on the node whose file is right", o.Node, p.From, strings.Join(keys, ", ")))
+	}
 	return o, j
 }
 
