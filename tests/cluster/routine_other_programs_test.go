@@ -72,9 +72,9 @@ func testSnapshotLock(t *testing.T, f *fixture) {
 			t.Fatalf("the lock moved the floating IP from %s to %s", holder, now)
 		}
 	}
-	log := f.run(t, holder, "journalctl", "--since=-5min", "--output=cat")
+	log := f.run(t, holder, "cat", "/var/log/pacemaker/pacemaker.log")
 	if strings.Count(log, "a global read lock stopped all writes") < attempts {
-		t.Errorf("the journal of %s does not name the cause each time", holder)
+		t.Errorf("the log of Pacemaker on %s does not name the cause each time", holder)
 	}
 
 	other := lab.Nodes()[slices.Index(lab.NodeNames(), otherNode(holder))]
