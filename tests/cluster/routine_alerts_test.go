@@ -57,6 +57,9 @@ func testQuietAlerts(t *testing.T, f *fixture) {
 
 	f.changeNode(t, "db3", fillRun, emptyRun)
 	f.waitAlert(t, "ok to warning: there is no room in /run on db3")
+	for _, node := range lab.NodeNames() { // if the sender ends before its next pulse, another node repeats the message
+		f.waitFile(t, node, "/var/lib/holdfast-cluster/alerts.json", `"subject":"there is no room in /run on db3`)
+	}
 	// The end must come from a service that has not sent the alert.
 	f.run(t, "db1", "systemctl", "restart", "holdfast-cluster")
 	f.run(t, "db3", "sh", "-c", emptyRun)
