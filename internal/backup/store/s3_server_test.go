@@ -52,7 +52,7 @@ func startS3(t *testing.T) {
 	if err != nil {
 		t.Fatalf("%v; run: make s3-test", err)
 	}
-	t.Cleanup(func() { <-ended })
+	t.Cleanup(func() { t.Logf("minio has ended: %v", <-ended) })
 	for begin := time.Now(); ; time.Sleep(100 * time.Millisecond) {
 		status, err := requestS3(http.MethodGet, "/", nil)
 		if status == http.StatusOK {

@@ -45,7 +45,7 @@ func (w *watcher) releaseBackupLock() error {
 		return fmt.Errorf("release the lock of an interrupted holdfast-backup: %w", err)
 	}
 	defer file.Close()
-	if r := w.Machine.Run(state.Command{Args: pacemaker.BackupLock.Release(w.Node)}); !r.OK() {
+	if r := w.Run(state.Command{Args: pacemaker.BackupLock.Release(w.Node)}); !r.OK() {
 		return fmt.Errorf("release the lock of an interrupted holdfast-backup: %s", r.Tail(1))
 	}
 	fmt.Fprintln(w.log, "released the lock of an interrupted holdfast-backup")
