@@ -47,18 +47,22 @@ func TestSuite(t *testing.T) {
 	}
 	begin := time.Now()
 	defer func() { summary = results.Summary(suite.Names(rows), time.Since(begin)) }()
-	for i, batch := range suite.Batches(rows, map[suite.Kind]int{suite.Scenario: 2, suite.Routine: clusterCount(t)}) {
+	parallel := map[suite.Kind]int{suite.Scenario: 2, suite.Routine: clusterCount(t)}
+	if os.Getenv("LAB") != "" { // that lab has its own timeouts, and serves one test at a time
+		parallel = nil
+	}
+	for i, batch := range suite.Batches(rows, parallel) {
 		if !t.Run(strconv.Itoa(i+1), func(t *testing.T) { runBatch(t, batch.Rows, batch.Parallel) }) && tier == suite.Quick {
 			return
 		}
 	}
 }
 
-// clusterCount returns the number of clusters in CLUSTERS. The default is 1, also if LAB is set.
+// clusterCount returns the number of clusters in CLUSTERS. The default is 1.
 func clusterCount(t *testing.T) int {
 	t.Helper()
 	text := os.Getenv("CLUSTERS")
-	if text == "" || os.Getenv("LAB") != "" {
+	if text == "" {
 		return 1
 	}
 	n, err := strconv.Atoi(text)
