@@ -159,6 +159,12 @@ build/mlflow/bin/mlflow:
 	HOME=$(CURDIR)/build micromamba create --yes --quiet --root-prefix $(CURDIR)/build/mamba --prefix $(CURDIR)/build/mlflow \
 	  --override-channels --channel conda-forge mlflow-skinny=3.10 alembic cryptography flask numpy pandas pymysql sqlalchemy
 
+.PHONY: recipes-test
+# Follow the manual's recipes for the mysqld exporter and for slow queries, with a real server.
+recipes-test:
+	@packaging/preflight recipes
+	go test -tags recipes -count=1 -run 'Recipe$$' -v ./packaging
+
 # Debian has no package of MinIO. Its restic is 0.14 in Debian 12, and 0.18 in Debian 13.
 .PHONY: s3-test
 build/s3/bin/minio:

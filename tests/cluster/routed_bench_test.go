@@ -57,7 +57,6 @@ func testRoutedBench(t *testing.T) {
 		fmt.Sprintf("| longest wait: server killed | %s s |\n", strings.Join(kills, ", ")) +
 		fmt.Sprintf("| power cut: through the proxy, and through HAProxy with `clustercheck` | %s |\n", strings.Join(cuts, "; "))
 	fmt.Print("\n" + table + "\n")
-	publish(t, "routed", "test-all ONLY=bench-routed", "\n"+table+"\n")
 }
 
 // nodeAddress returns the own address of a node.

@@ -57,6 +57,7 @@ func table() []row {
 		alone("arm64", long, command("make", "arm64-test")),
 		alone("conformance", long, command("make", "conformance")),
 		alone("feast", long, command("make", "feast-test")),
+		alone("recipes", long, command("make", "recipes-test")),
 		alone("s3", long, command("make", "s3-test")),
 		alone("trixie", long, testTrixie),
 		alone("load", long, testCrmbridgeUnderLoad),

@@ -1,4 +1,4 @@
-//go:build mariadb
+//go:build recipes
 
 package packaging_test
 
