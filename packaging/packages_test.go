@@ -42,6 +42,21 @@ func TestUnattendedUpgradesSkipTheCluster(t *testing.T) {
 	}
 }
 
+func TestAutoremoveLeavesANode(t *testing.T) {
+	t.Parallel()
+	out, err := exec.CommandContext(t.Context(), "apt-config", "--config-file=upgrades/52holdfast", "dump",
+		"--format=%v%n", "APT::NeverAutoRemove").Output()
+	if err != nil {
+		t.Fatal(err)
+	}
+	kept := regexp.MustCompile(strings.Join(strings.Fields(string(out)), "|"))
+	for _, name := range []string{"holdfast-agents", "holdfast-backup", "holdfast-cluster", "holdfast-crmbridge"} {
+		if !kept.MatchString(name) || kept.MatchString("holdfast-chaos") {
+			t.Errorf("apt autoremove does not keep just the packages of a node, such as %s: %s", name, kept)
+		}
+	}
+}
+
 // TestPackagesOfTheDemonstration: make demo builds only the packages that it installs.
 func TestPackagesOfTheDemonstration(t *testing.T) {
 	t.Parallel()

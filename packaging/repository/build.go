@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"holdfast/internal/program"
@@ -52,6 +53,9 @@ func (r request) build(ctx context.Context, out io.Writer) error {
 	if err := requireReplaceable(ctx, directory, key); err != nil {
 		return err
 	}
+	if target, err := filepath.EvalSymlinks(directory); err == nil { // a link to the directory of a web server stays
+		directory = target
+	}
 	if err := replace(directory, func(top string) error { return r.fill(ctx, top, address, key) }); err != nil {
 		return err
 	}
@@ -74,7 +78,10 @@ func requireReplaceable(ctx context.Context, directory string, key signingKey) e
 		return nil
 	}
 	file := filepath.Join(directory, publicKeyFile)
-	if _, err := os.Stat(file); err != nil {
+	hasForeignFile := slices.ContainsFunc(entries, func(e fs.DirEntry) bool {
+		return !slices.Contains([]string{"dists", "pool", publicKeyFile, "bookworm.sources", "trixie.sources"}, e.Name())
+	})
+	if _, err := os.Stat(file); err != nil || hasForeignFile {
 		return fmt.Errorf("%s has other files than a repository of Holdfast; move them away", directory)
 	}
 	return key.requireSame(ctx, file)

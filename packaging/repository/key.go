@@ -70,6 +70,10 @@ func ensureKey(ctx context.Context, home string, out io.Writer) (signingKey, err
 	if err := os.MkdirAll(home, 0o700); err != nil {
 		return key, fmt.Errorf("create the directory of the signing key: %w", err)
 	}
+	// The home directory can be inside of a checkout, whose untracked files go into the source package.
+	if err := os.WriteFile(filepath.Join(home, ".gitignore"), []byte("*\n"), 0o600); err != nil {
+		return key, fmt.Errorf("hide the signing key from git: %w", err)
+	}
 	list := key.gpg("--with-colons", "--list-secret-keys")
 	listing, err := list.Run(ctx)
 	if err == nil && listing == "" {

@@ -137,7 +137,10 @@ func TestFailedBuildLosesNothing(t *testing.T) {
 	if beside, _ := os.ReadDir(filepath.Dir(r.directory)); len(beside) != 1 || read(t, r.directory+"/dists/trixie/InRelease") != signed {
 		t.Errorf("the old repository was changed, or files are left beside it: %v", beside)
 	}
-	r.directory, r.packages = filepath.Dir(damaged), packages
+	r.packages = packages
+	must(t, write(r.directory+"/.htaccess", "Require all granted"))
+	checkRefused(t, r, "has other files")
+	r.directory = filepath.Dir(damaged)
 	checkRefused(t, r, "has other files")
 }
 

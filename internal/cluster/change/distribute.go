@@ -154,13 +154,15 @@ func Receive(p state.Proposal) step.Plan {
 func savePrevious(o *state.Observation, p state.Proposal, paths []string) step.Plan {
 	previous := o.Previous()
 	last := previous.Proposal
-	// After an interrupted run, the node already has the edit, and the texts from before that run must stay.
-	isRepeated := len(paths) == 0 && last.From == p.From && reflect.DeepEqual(last.Base, p.Base) && reflect.DeepEqual(last.New, p.New)
+	// After an interrupted run, the node has a part of the edit, and the texts from before that run must stay. A proposal
+	// without an edit can equal one that has succeeded long ago.
+	isRepeated := last.From == p.From && reflect.DeepEqual(last.Base, p.Base) && reflect.DeepEqual(last.New, p.New) &&
+		!reflect.DeepEqual(p.Base, p.New)
 	if !isRepeated {
-		previous = state.Previous{Files: map[string][]byte{}, Options: o.SharedOptions()}
-		for _, path := range slices.Concat(paths, []string{state.RecordFile}) {
-			previous.Files[path] = []byte(o.Read(path))
-		}
+		previous = state.Previous{Files: map[string][]byte{state.RecordFile: []byte(o.Read(state.RecordFile))}, Options: o.SharedOptions()}
+	}
+	for _, path := range paths {
+		previous.Files[path] = []byte(o.Read(path))
 	}
 	previous.Proposal = p
 	return writePrivate(o, state.PreviousFile, previous)

@@ -311,6 +311,25 @@ func TestUndoAfterAnInterruptedDistribution(t *testing.T) {
 	p.expect(maps.Equal(before, w.etc("db2 db3")), "the files from before the first run")
 }
 
+func TestUndoAfterAHalfStoredProposal(t *testing.T) {
+	t.Parallel()
+	w := newSharingCluster(t)
+	before, m := w.etc("db2 db3"), w.node("db1")
+	m.write(config.File, w.settingsText+"ALERT_COMMAND=/bin/true\n")
+	m.write(config.ServerFile, "default_time_zone="+noZone)
+	first, err := plan.NewProposal(m.observe(), m.Read(config.File), false)
+	if err != nil {
+		t.Fatal(err)
+	}
+	first.At = first.At.Add(-time.Minute)
+	record := w.node("db2").Read(state.RecordFile)
+	m.sendFiles([]string{"db2"}, m.observe().Seal(first))
+	delete(w.node("db2").files, config.ServerFile) // the receiver was killed between its two files
+	w.node("db2").write(state.RecordFile, record)
+	p := w.do("db1", "migrate").fails("runs with its old ones again")
+	p.expect(maps.Equal(before, w.etc("db2 db3")), "the files from before the first run")
+}
+
 func TestEditOutlastsTheMigrationOfAnotherNode(t *testing.T) {
 	t.Parallel()
 	w := newSharingCluster(t)

@@ -40,7 +40,7 @@ func (t Task) Init(file string, given map[string]string, fenceOptions []string) 
 		}
 		return step.Sequence(
 			step.If(!o.Exists(path.Dir(file)), step.Quiet("mkdir", "-p", path.Dir(file))),
-			step.If(o.Exists(file), step.Change("old "+file+" copied to "+file+".old", "cp", "--preserve", file, file+".old")),
+			copyToOld(o, file),
 			step.One(step.Step{Write: &step.Write{Path: file, Text: text, IsPrivate: true}, IsChange: true}))
 	}), step.Summarize(file+" is written"))
 }

@@ -117,5 +117,7 @@ func (t Task) writeOptionFile(encryption string, isApplied bool) step.Plan {
 
 // copyToOld saves a file that is about to be replaced.
 func copyToOld(o *state.Observation, path string) step.Plan {
-	return step.If(o.Exists(path), step.Change("old "+path+" copied to "+path+".old", "cp", "--preserve", path, path+".old"))
+	// An existing copy would keep its mode until it has the new text.
+	save := step.Change("old "+path+" copied to "+path+".old", "cp", "--preserve", "--remove-destination", path, path+".old")
+	return step.If(o.Exists(path), save)
 }
