@@ -125,7 +125,9 @@ func (c chaosDir) runCustomFault(t *testing.T, f *fixture, name, on, script stri
 	run := fmt.Sprintf("chaos run %[1]s --catalogue %[1]s.json --yes --out %[1]s %s %s", name, sshOptions+lightLoadOptions, strings.Join(options, " "))
 	out, err := c.command(t.Context(), f, run).CombinedOutput()
 	// chaos waits only 20 s for a healthy cluster before the fault, and the boot of another lab can stall this one for longer.
-	isUnstarted := func() bool { return strings.Contains(string(out), "could not start "+name+": the cluster is not healthy") }
+	isUnstarted := func() bool {
+		return strings.Contains(string(out), "could not start "+name+": the cluster is not healthy")
+	}
 	for began := time.Now(); isUnstarted() && time.Since(began) < f.timeout; {
 		t.Logf("%s", out)
 		f.waitHealthy(t, "db1")
