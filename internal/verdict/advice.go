@@ -36,7 +36,7 @@ func (j judgement) waits(v Verdict) []Wait {
 		case n.Role == Offline && needsNodes:
 			add(n.Name+", which is offline", "switch it on; if it runs, run: pcs cluster start "+n.Name)
 		case n.Role == Standby && needsNodes:
-			add(j.standbyWait(n))
+			add(j.explainStandby(n))
 		}
 		if n.IsOnline && len(n.Exhausted) > 0 {
 			add("the failures of "+join(n.Exhausted)+" on "+n.Name+" to expire", "to try again at once, run: pcs resource cleanup")

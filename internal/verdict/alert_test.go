@@ -34,7 +34,7 @@ func (a *alerting) loseNode(n int) {
 	a.view(slices.Delete([]string{"db1", "db2", "db3"}, n-1, n)...)
 }
 
-func (a *alerting) standby(n int) {
+func (a *alerting) putInStandby(n int) {
 	a.stopServer(n, verdict.Standby)
 	a.db(n).IsWorkedOn = true
 	a.view(slices.Delete([]string{"db1", "db2", "db3"}, n-1, n)...)
@@ -161,12 +161,12 @@ func quietScenarios() []alertScenario {
 		}, nil},
 		{"a slow restart of all nodes", 1300, when(0, 1200, func(a *alerting) {
 			a.Change, a.Problems = verdict.Change{Action: "restart --all", IsRunning: true}, []string{"no successor"}
-			a.standby(1 + a.second/600*2)
+			a.putInStandby(1 + a.second/600*2)
 		}), nil},
-		{"the start after a long standby", 1900, both(when(0, 1700, func(a *alerting) { a.standby(3) }),
+		{"the start after a long standby", 1900, both(when(0, 1700, func(a *alerting) { a.putInStandby(3) }),
 			when(1700, 1820, func(a *alerting) { a.stopServer(3, verdict.Starting) })), nil},
 		{"maintenance", 700, when(0, 600, func(a *alerting) { a.IsUnmanaged = true }), nil},
-		{"Pacemaker is stopped on a node in standby", 0, when(0, 300, func(a *alerting) { a.standby(3); a.blind = "3" }), nil},
+		{"Pacemaker is stopped on a node in standby", 0, when(0, 300, func(a *alerting) { a.putInStandby(3); a.blind = "3" }), nil},
 	}
 }
 
@@ -181,11 +181,12 @@ func problemScenarios() []alertScenario {
 		{"a node stays away, and its return takes a while", 0,
 			both(when(0, 300, lose3), when(300, 320, func(a *alerting) { a.stopServer(3, verdict.Starting) })),
 			[]string{"183 " + away, "356 db1 warning>ok Solved: db3 does not serve: offline; the cluster"}},
-		{"a forgotten standby", 1900, func(a *alerting) { a.standby(3) }, []string{"1803 db1 ok>warning db3 does not serve: standby;"}},
-		{"a stuck change", 0, func(a *alerting) { a.standby(3); a.Change = verdict.Change{Action: "upgrade", Node: "db3"} },
+		{"a forgotten standby", 1900, func(a *alerting) { a.putInStandby(3) },
+			[]string{"1803 db1 ok>warning db3 does not serve: standby;"}},
+		{"a stuck change", 0, func(a *alerting) { a.putInStandby(3); a.Change = verdict.Change{Action: "upgrade", Node: "db3"} },
 			[]string{"63 db1 ok>warning holdfast-cluster upgrade needs an operator."}},
 		{"planned work leads to an outage", 90,
-			outage(func(a *alerting) { a.standby(3); a.Change = verdict.Change{Action: "upgrade", IsRunning: true} }),
+			outage(func(a *alerting) { a.putInStandby(3); a.Change = verdict.Change{Action: "upgrade", IsRunning: true} }),
 			[]string{"30 db1 ok>critical"}},
 		{"another node is lost during planned work", 0,
 			func(a *alerting) { a.Change = verdict.Change{Action: "upgrade", IsRunning: true}; lose3(a) },

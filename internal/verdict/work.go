@@ -34,8 +34,9 @@ func (r Restore) remedy(node string) string {
 	return "on " + node + ", run holdfast-backup restore " + r.Kind + " --yes to finish it, or holdfast-backup undo --yes for the old data"
 }
 
-// standbyWait returns the wait for a node in standby. Its server must not start on data that a restore has half replaced.
-func (j judgement) standbyWait(n NodeFacts) (what, remedy string) {
+// explainStandby returns the cause and the remedy for a node in standby.
+// Its server must not start on data that a restore has half replaced.
+func (j judgement) explainStandby(n NodeFacts) (what, remedy string) {
 	switch {
 	case n.restore().Kind != "":
 		return "the restore on " + n.Name, n.restore().remedy(n.Name)

@@ -70,7 +70,7 @@ func (s Store) open(ctx context.Context, args ...string) *accessError {
 		return nil
 	})
 	if err == nil || a.mentions(lockMessage) { // a node deletes old backups
-		s.known().isReached = true
+		s.currentSession().isReached = true
 		return nil
 	}
 	failure := newAccessError(a, err)

@@ -18,7 +18,7 @@ import (
 // catalog, or among its unreadable ones. Snapshots never change, so a command reads them from the store itself only until
 // they were all readable once, and afterwards from restic's cache.
 func (s Store) Read(ctx context.Context) (catalog.Catalog, error) {
-	return s.read(ctx, s.TrustsCache || s.known().isVerified)
+	return s.read(ctx, s.TrustsCache || s.currentSession().isVerified)
 }
 
 // ReadUncached is Read without restic's cache, which would hide that a snapshot has been damaged meanwhile.
@@ -29,7 +29,7 @@ func (s Store) read(ctx context.Context, usesCache bool) (catalog.Catalog, error
 	if err != nil {
 		return catalog.Catalog{}, err
 	}
-	known := s.known()
+	known := s.currentSession()
 	known.snapshots, known.isVerified = len(snapshots), len(unreadable) == 0 && (known.isVerified || !usesCache)
 	c := catalog.Read(snapshots, time.Now())
 	for _, id := range unreadable {
@@ -89,7 +89,7 @@ const (
 // commands that move data need them, but have few connections.
 func (s Store) fillCache(ctx context.Context, commands ...string) {
 	for _, command := range commands {
-		if known := s.known(); known.snapshots > manySnapshots && !slices.Contains(known.cached, command) {
+		if known := s.currentSession(); known.snapshots > manySnapshots && !slices.Contains(known.cached, command) {
 			known.cached = append(known.cached, command)
 			// The next command reports an error.
 			_, _ = s.run(ctx, program.Program{Command: strings.Fields(command + " --no-lock"), Stdout: io.Discard})

@@ -29,7 +29,7 @@ var errResticRuns = errors.New("another restic runs on this node, and unlock wou
 // command does). After a reboot, that can be any process. So restic runs in a PID namespace, where it finds no process,
 // and therefore removes all locks of this node. That is right only while no other restic has a lock here.
 func (s Store) unlock(ctx context.Context, args ...string) (answer, error) {
-	if path := s.known().lockFile; path != "" {
+	if path := s.currentSession().lockFile; path != "" {
 		file, err := flock.Open(path, 0)
 		if errors.Is(err, flock.ErrLocked) {
 			return answer{}, errResticRuns
@@ -46,7 +46,7 @@ func (s Store) unlock(ctx context.Context, args ...string) (answer, error) {
 
 // announce keeps unlock from running on this node until release is called, if p may lock the repository.
 func (s Store) announce(ctx context.Context, p program.Program) (release func(), err error) {
-	path := s.known().lockFile
+	path := s.currentSession().lockFile
 	if path == "" || p.HasOwnPIDs || slices.Contains(p.Command, "--no-lock") {
 		return func() {}, nil
 	}

@@ -29,7 +29,7 @@ func (s Store) restic(ctx context.Context, args ...string) (answer, error) {
 
 // run is restic for a program with more than arguments. Its Command lacks the name of restic.
 func (s Store) run(ctx context.Context, p program.Program) (answer, error) {
-	command, known := p.Command[0], s.known()
+	command, known := p.Command[0], s.currentSession()
 	if err := known.recentFailure(); err != nil {
 		return answer{}, err
 	}
@@ -67,7 +67,7 @@ func (s Store) runWatched(ctx context.Context, p program.Program, watch func(con
 	defer release()
 	running, stop := context.WithCancel(ctx)
 	defer stop()
-	r, verdict := &process{pause: s.known().pause}, make(chan error, 1)
+	r, verdict := &process{pause: s.currentSession().pause}, make(chan error, 1)
 	// SIGINT lets restic remove its lock from the repository.
 	p.Command, p.Env, p.Stop = append([]string{"restic"}, p.Command...), s.Environment, syscall.SIGINT
 	p.OnLine = func(line string) {

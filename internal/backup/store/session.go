@@ -26,8 +26,8 @@ func New(r program.Runner, environment []string, progress io.Writer) Store {
 	return Store{Runner: r, Environment: environment, session: &session{progress: progress, lockFile: "/run/holdfast/restic.lock"}}
 }
 
-// known returns the session. A store without one begins each call anew.
-func (s Store) known() *session {
+// currentSession returns the session of the store, or an empty session if the store has none.
+func (s Store) currentSession() *session {
 	if s.session == nil {
 		return &session{progress: io.Discard}
 	}

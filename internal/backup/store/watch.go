@@ -55,7 +55,7 @@ func (o *observer) silence() error {
 // restic treats a wrong key or port like an outage, and repeats the request for a quarter of an hour. That is right for a
 // store that has just answered. Any other store is tested at the first sign of trouble, unless restic has worked until then.
 func (s Store) watch(ctx context.Context, command string, p *process) error {
-	patience, isTested := answerTime, s.known().isReached
+	patience, isTested := answerTime, s.currentSession().isReached
 	if slices.Contains([]string{"backup", "restore", "prune"}, command) {
 		patience = outageTime
 	}
@@ -87,5 +87,5 @@ func (s Store) watch(ctx context.Context, command string, p *process) error {
 
 // reportf prints a line about long work.
 func (s Store) reportf(format string, args ...any) {
-	fmt.Fprintf(s.known().progress, format+"\n", args...)
+	fmt.Fprintf(s.currentSession().progress, format+"\n", args...)
 }

@@ -180,7 +180,7 @@ func restorePrevious(p state.Proposal) step.Plan {
 		restore := func(path string) step.Plan {
 			text := string(previous.Files[path])
 			return step.If(o.Read(path) != text,
-				step.If(path != state.RecordFile, copyToOld(o, path)), // somebody may have edited it meanwhile
+				step.If(path != state.RecordFile, copyToOld(o, path)), // an operator may have edited the file meanwhile
 				step.If(text == "", step.Quiet("rm", "-f", path)), step.If(text != "", writeText(path, text)))
 		}
 		return step.Sequence(each(slices.Sorted(maps.Keys(previous.Files)), restore), applyOptions(o, p),

@@ -30,8 +30,9 @@ func (t Task) restartOnTrial() step.Plan {
 		}), step.Sayf("the server of %s has read its option files", t.Node)))
 }
 
-// wantedOptions returns the options in server.cnf. If somebody has broken the file since migrate has checked it, the present ones stay.
-func wantedOptions(o *state.Observation) config.ServerOptions {
+// readServerFile returns the options in server.cnf. If the file has become invalid since the check of migrate, it returns the
+// options that the server has now.
+func readServerFile(o *state.Observation) config.ServerOptions {
 	all, err := config.ParseServerFile(o.Read(config.ServerFile))
 	if err != nil {
 		return o.SharedOptions()
@@ -41,7 +42,7 @@ func wantedOptions(o *state.Observation) config.ServerOptions {
 
 func (t Task) needsNewFiles(o *state.Observation) bool {
 	return plan.NeedsRestart(o.Read(state.OptionFile), t.preparedFile(o)) ||
-		!t.hasLiveOptions && len(wantedOptions(o).Changed(o.SharedOptions())) > 0
+		!t.hasLiveOptions && len(readServerFile(o).Changed(o.SharedOptions())) > 0
 }
 
 // beginTrial saves the old files, and writes the new ones. The server is stopped.
@@ -51,7 +52,7 @@ func (t Task) beginTrial(o *state.Observation, c state.Cluster) step.Plan {
 	}}
 	return step.If(t.needsNewFiles(o),
 		step.If(!t.DryRun && o.Trial().Request != t.Request, writePrivate(o, state.TrialFile, trial)),
-		writeShared(o, wantedOptions(o), time.Time{}),
+		writeShared(o, readServerFile(o), time.Time{}),
 		// The own file depends on the other ones.
 		step.Decide(func(o *state.Observation) step.Plan {
 			return t.writeOptionFile(plan.EncryptionStep(t.Settings, o), false)

@@ -16,7 +16,7 @@ const SharedOptionFile = "/etc/mysql/mariadb.conf.d/75-holdfast-server.cnf"
 
 // SharedOptions returns the options in [SharedOptionFile].
 func (o *Observation) SharedOptions() config.ServerOptions {
-	all, _ := config.ParseServerFile(o.Read(SharedOptionFile)) // migrate replaces a file that somebody has broken
+	all, _ := config.ParseServerFile(o.Read(SharedOptionFile)) // migrate replaces an invalid file
 	return all
 }
 

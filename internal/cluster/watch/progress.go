@@ -14,8 +14,8 @@ func (w *watcher) isDelayed() bool { return w.progress.Silence() > delayLimit }
 // beginRound reports progress to systemd. Only the rounds count: an alert, a repair and the build of an index run beside them, and
 // may take any time.
 //
-// After a delay, it reads Pacemaker's state anew, because the node may not be the holder any more. It then returns false, so that the
-// pulses and the answers that have waited are gone before the next round.
+// After a delay, the node may have lost the floating IP, so the watcher reads Pacemaker's state again. The result is then false: the
+// watcher skips this round, and the old pulses and answers expire before the next one.
 func (w *watcher) beginRound(ctx context.Context) (isCurrent bool) {
 	isCurrent = !w.isDelayed()
 	w.progress.Progress()
