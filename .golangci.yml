@@ -30,15 +30,15 @@ linters:
           list-mode: lax
           files:
             - "$all"
-            - "!**/internal/program/*.go"
-            - "!**/internal/backup/scratch/scratch.go" # keeps the result of Runner.Prepare
+            - "!**/internal/base/program/*.go"
+            - "!**/backup/scratch/scratch.go" # keeps the result of Runner.Prepare
             - "!**/chaos/**"
             - "!**/tests/**"
             - "!**/*test/*.go"
             - "!$test"
           deny:
             - pkg: os/exec
-              desc: programs are started only through internal/program
+              desc: programs are started only through internal/base/program
         agents-stay-light:
           files:
             - "**/agents/**/*.go"
@@ -50,14 +50,14 @@ linters:
         - pattern: ^netlink\.(AddrList|LinkList|RouteList.*|NeighList)$
           msg: a dump may be interrupted; use the retrying ones in netlink_linux.go
         - pattern: ^(syscall|unix)\.Flock$
-          msg: use internal/flock
+          msg: use internal/base/flock
   exclusions:
     presets: [std-error-handling]
     rules:
       # Tables of a test, and helpers whose callers happen to agree.
       - path: _test\.go
         linters: [gochecknoglobals, unparam, forbidigo]
-      - path: netlink_linux\.go|internal/flock/|tests/lab/
+      - path: netlink_linux\.go|internal/base/flock/|tests/lab/
         linters: [forbidigo]
 formatters:
   enable:

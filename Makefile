@@ -97,12 +97,13 @@ check: ## check format, linters, scripts and manual pages, and run the unit test
 	tests/check
 
 .PHONY: build
-build: ## build the binaries in build/bin
+build: ## build all programs in build/bin
 	@packaging/preflight build
 	mkdir -p $(BIN)
-	go build -v -trimpath -o $(BIN)/ ./agents/galera ./agents/announce ./agents/arbitrator ./agents/notify ./agents/takeover ./agents/unblock ./crmbridge ./chaos ./tests/crosscheck ./tests/lab/labctl
-	go build -v -trimpath -o $(BIN)/holdfast-proxy ./proxy
-	go build -v -trimpath -o $(BIN)/IPaddr2 ./agents/ipaddr2
+	go build -v -o $(BIN)/ ./agents/{galera,announce,arbitrator,notify,takeover,unblock} ./cluster/galera-certificate \
+	  ./crmbridge ./chaos ./tests/crosscheck ./tests/lab/labctl
+	go build -v -o $(BIN)/IPaddr2 ./agents/ipaddr2
+	for program in cluster backup proxy; do go build -v -o $(BIN)/holdfast-$$program ./$$program; done
 
 .PHONY: deb
 deb: ## build the Debian packages in build/deb
@@ -175,7 +176,7 @@ build/s3/bin/minio:
 s3-test: build/s3/bin/minio
 	@packaging/preflight s3
 	for path in "$$PATH:$(CURDIR)/$(<D)" "$(CURDIR)/$(<D):$$PATH"; do
-	  PATH=$$path go test -tags s3 -count=1 -timeout 1h -parallel 8 -run '^TestS3' -v ./internal/backup/store
+	  PATH=$$path go test -tags s3 -count=1 -timeout 1h -parallel 8 -run '^TestS3' -v ./backup/store
 	done
 
 # Debian 12 has old drivers, so they come from npm, from conda-forge, and from a root file system of Debian 13.

@@ -20,8 +20,8 @@ import (
 	"holdfast/chaos/monitor"
 	"holdfast/chaos/page"
 	"holdfast/chaos/result"
-	"holdfast/internal/atomicfile"
-	"holdfast/internal/cli"
+	"holdfast/internal/base/atomicfile"
+	"holdfast/internal/base/cli"
 )
 
 // The files in the directory of --out.

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"holdfast/internal/cli"
+	"holdfast/internal/base/cli"
 	"holdfast/tests/executable"
 )
 

@@ -23,7 +23,7 @@ import (
 	"holdfast/chaos/result"
 	"holdfast/chaos/sla"
 	"holdfast/chaos/target"
-	"holdfast/internal/cli"
+	"holdfast/internal/base/cli"
 )
 
 // campaign runs "chaos run".

@@ -13,8 +13,8 @@ import (
 	"holdfast/chaos/fault"
 	"holdfast/chaos/sla"
 	"holdfast/chaos/target"
-	"holdfast/internal/cli"
-	"holdfast/internal/slo"
+	"holdfast/internal/base/cli"
+	"holdfast/internal/rules/slo"
 )
 
 // campaignOptions are the options for faults and for the target.

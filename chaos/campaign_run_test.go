@@ -19,7 +19,7 @@ import (
 	"holdfast/chaos/result"
 	"holdfast/chaos/target"
 	"holdfast/chaos/verify"
-	"holdfast/internal/cli"
+	"holdfast/internal/base/cli"
 )
 
 // fakeCampaign returns a campaign with two repetitions of the faults a and b, and a list, to which

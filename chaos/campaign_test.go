@@ -20,8 +20,8 @@ import (
 	"holdfast/chaos/result"
 	"holdfast/chaos/sla"
 	"holdfast/chaos/target"
-	"holdfast/internal/cli"
-	"holdfast/internal/slo"
+	"holdfast/internal/base/cli"
+	"holdfast/internal/rules/slo"
 )
 
 // threeNodes returns the required options of a campaign with three nodes, followed by more.

@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"holdfast/internal/cli"
+	"holdfast/internal/base/cli"
 )
 
 func TestRunLimits(t *testing.T) {

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"holdfast/internal/cli"
+	"holdfast/internal/base/cli"
 )
 
 // slowMachineOptions returns options with which the delays of a slow machine do not count as interruptions.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"holdfast/internal/cli"
+	"holdfast/internal/base/cli"
 )
 
 // environment is what the commands need beside their options.

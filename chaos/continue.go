@@ -14,7 +14,7 @@ import (
 	"strings"
 
 	"holdfast/chaos/result"
-	"holdfast/internal/cli"
+	"holdfast/internal/base/cli"
 )
 
 // notRunPrefix is the prefix of the settings that list skipped faults.

@@ -12,7 +12,7 @@ import (
 
 	"holdfast/chaos/ledger"
 	"holdfast/chaos/result"
-	"holdfast/internal/cli"
+	"holdfast/internal/base/cli"
 )
 
 // emptyRun returns a run without repetitions.

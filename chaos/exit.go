@@ -3,7 +3,7 @@ package main
 import (
 	"fmt"
 
-	"holdfast/internal/cli"
+	"holdfast/internal/base/cli"
 )
 
 // The exit statuses that only chaos has, as chaos(8) documents them. The status is cli.ExitFailed if writes were

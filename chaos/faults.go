@@ -7,7 +7,7 @@ import (
 	"text/tabwriter"
 
 	"holdfast/chaos/fault"
-	"holdfast/internal/cli"
+	"holdfast/internal/base/cli"
 )
 
 // catalogueOutput is one fault in the output of chaos faults --output json.

@@ -8,7 +8,7 @@ import (
 	"os/signal"
 	"syscall"
 
-	"holdfast/internal/cli"
+	"holdfast/internal/base/cli"
 )
 
 func main() {

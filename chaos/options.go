@@ -15,7 +15,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"holdfast/chaos/client"
-	"holdfast/internal/cli"
+	"holdfast/internal/base/cli"
 )
 
 // options are the checked options of all subcommands.

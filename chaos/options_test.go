@@ -13,8 +13,8 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"holdfast/internal/cli"
-	"holdfast/internal/cli/clitest"
+	"holdfast/internal/base/cli"
+	"holdfast/internal/base/cli/clitest"
 )
 
 // withPassword replaces os.Getenv: each variable has the value "secret".

@@ -13,7 +13,7 @@ import (
 	"holdfast/chaos/figures"
 	"holdfast/chaos/result"
 	"holdfast/chaos/sla"
-	"holdfast/internal/cli"
+	"holdfast/internal/base/cli"
 )
 
 // output is the object that chaos run and chaos verify print with --output json.

@@ -11,7 +11,7 @@ import (
 	"holdfast/chaos/monitor"
 	"holdfast/chaos/result"
 	"holdfast/chaos/verify"
-	"holdfast/internal/cli"
+	"holdfast/internal/base/cli"
 )
 
 // verified returns the verification of one node with this error and these findings.

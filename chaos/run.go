@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"holdfast/chaos/mariadb"
-	"holdfast/internal/cli"
+	"holdfast/internal/base/cli"
 )
 
 // createDeadline limits the creation of the table.

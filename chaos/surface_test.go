@@ -6,7 +6,7 @@ import (
 	"holdfast/chaos/fault"
 	"holdfast/chaos/ledger"
 	"holdfast/chaos/result"
-	"holdfast/internal/cli"
+	"holdfast/internal/base/cli"
 	"holdfast/tests/surface"
 )
 

@@ -14,7 +14,7 @@ import (
 	"holdfast/chaos/fault"
 	"holdfast/chaos/stalearp"
 	"holdfast/chaos/target"
-	"holdfast/internal/cli"
+	"holdfast/internal/base/cli"
 )
 
 // waitForEndOfInput waits until standard input is closed: then the monitor has ended.

@@ -8,7 +8,7 @@ import (
 	"holdfast/chaos/ledger"
 	"holdfast/chaos/monitor"
 	"holdfast/chaos/result"
-	"holdfast/internal/cli"
+	"holdfast/internal/base/cli"
 )
 
 // completeVerify checks the options of chaos verify, and reads the password.

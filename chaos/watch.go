@@ -18,8 +18,8 @@ import (
 	"holdfast/chaos/outage"
 	"holdfast/chaos/result"
 	"holdfast/chaos/sla"
-	"holdfast/internal/cli"
-	"holdfast/internal/slo"
+	"holdfast/internal/base/cli"
+	"holdfast/internal/rules/slo"
 )
 
 const (

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"holdfast/chaos/result"
-	"holdfast/internal/cli"
+	"holdfast/internal/base/cli"
 )
 
 // watchOneWrite runs chaos watch until a write is acknowledged, and returns the exit status. No

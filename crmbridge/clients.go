@@ -5,7 +5,7 @@ import (
 	"net/netip"
 	"slices"
 
-	"holdfast/internal/verdict"
+	"holdfast/internal/rules/verdict"
 )
 
 // selectiveListener closes the connections of unwanted clients before anything is read from them. IPAddressAllow= of

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"testing"
 
-	"holdfast/internal/verdict"
+	"holdfast/internal/rules/verdict"
 )
 
 func TestDefaultClientsOfMetrics(t *testing.T) {

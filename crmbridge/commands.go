@@ -17,10 +17,10 @@ import (
 	"holdfast/crmbridge/journal"
 	"holdfast/crmbridge/report"
 	"holdfast/crmbridge/sla"
-	"holdfast/internal/atomicfile"
-	"holdfast/internal/cli"
-	"holdfast/internal/findings"
-	"holdfast/internal/slo"
+	"holdfast/internal/base/atomicfile"
+	"holdfast/internal/base/cli"
+	"holdfast/internal/rules/findings"
+	"holdfast/internal/rules/slo"
 )
 
 // historyCommand defines "crmbridge history", which lists the incidents.

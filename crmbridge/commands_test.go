@@ -17,7 +17,7 @@ import (
 	"holdfast/crmbridge/journal"
 	"holdfast/crmbridge/journal/journaltest"
 	"holdfast/crmbridge/report"
-	"holdfast/internal/cli"
+	"holdfast/internal/base/cli"
 )
 
 // clusterJournal writes the journal of three nodes to a file.

@@ -12,7 +12,7 @@ import (
 
 	"holdfast/crmbridge/incident"
 	"holdfast/crmbridge/observe"
-	"holdfast/internal/watchdog"
+	"holdfast/internal/base/watchdog"
 )
 
 // handler processes events. Both methods return when handleTimer must be called next if there are

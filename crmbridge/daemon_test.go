@@ -15,8 +15,8 @@ import (
 
 	"holdfast/crmbridge/incident"
 	"holdfast/crmbridge/observe"
-	"holdfast/internal/cli"
-	"holdfast/internal/cli/clitest"
+	"holdfast/internal/base/cli"
+	"holdfast/internal/base/cli/clitest"
 )
 
 // timeout is how long a test waits for the daemon on a busy machine.

@@ -18,8 +18,8 @@ import (
 	"holdfast/crmbridge/check"
 	"holdfast/crmbridge/incident"
 	"holdfast/crmbridge/metrics"
-	"holdfast/internal/atomicfile"
-	"holdfast/internal/verdict"
+	"holdfast/internal/base/atomicfile"
+	"holdfast/internal/rules/verdict"
 )
 
 // countingOutput is an output that also updates the metrics.

@@ -16,8 +16,8 @@ import (
 
 	"holdfast/crmbridge/health"
 	"holdfast/crmbridge/incident"
-	"holdfast/internal/mariadb"
-	"holdfast/internal/verdict"
+	"holdfast/internal/rules/verdict"
+	"holdfast/internal/system/mariadb"
 )
 
 const (

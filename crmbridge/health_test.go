@@ -20,7 +20,7 @@ import (
 	"holdfast/crmbridge/health"
 	"holdfast/crmbridge/incident"
 	"holdfast/crmbridge/metrics"
-	"holdfast/internal/verdict"
+	"holdfast/internal/rules/verdict"
 )
 
 // promoted returns the events that make db1 ready.

@@ -13,8 +13,8 @@ import (
 	"holdfast/crmbridge/archive"
 	"holdfast/crmbridge/incident"
 	"holdfast/crmbridge/report"
-	"holdfast/internal/program"
-	"holdfast/internal/stall"
+	"holdfast/internal/base/program"
+	"holdfast/internal/base/stall"
 )
 
 const (

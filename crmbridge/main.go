@@ -10,7 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"holdfast/internal/cli"
+	"holdfast/internal/base/cli"
 )
 
 // version is set by the build (-ldflags -X main.version=...).

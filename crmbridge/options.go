@@ -11,8 +11,8 @@ import (
 	"holdfast/crmbridge/archive"
 	"holdfast/crmbridge/report"
 	"holdfast/crmbridge/sla"
-	"holdfast/internal/cli"
-	"holdfast/internal/slo"
+	"holdfast/internal/base/cli"
+	"holdfast/internal/rules/slo"
 )
 
 // readOptions are the options of all commands that read journals.

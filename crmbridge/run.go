@@ -25,8 +25,8 @@ import (
 	"holdfast/crmbridge/journal"
 	"holdfast/crmbridge/metrics"
 	"holdfast/crmbridge/observe"
-	"holdfast/internal/backupstatus"
-	"holdfast/internal/verdict"
+	"holdfast/internal/rules/backupstatus"
+	"holdfast/internal/rules/verdict"
 )
 
 // stateDirectory is the state directory of the package's systemd unit.

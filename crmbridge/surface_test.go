@@ -15,9 +15,9 @@ import (
 	"holdfast/crmbridge/metrics"
 	"holdfast/crmbridge/report"
 	"holdfast/crmbridge/sla"
-	"holdfast/internal/cli"
-	"holdfast/internal/findings"
-	"holdfast/internal/verdict"
+	"holdfast/internal/base/cli"
+	"holdfast/internal/rules/findings"
+	"holdfast/internal/rules/verdict"
 	"holdfast/tests/surface"
 )
 

@@ -17,5 +17,5 @@
 // lib/services/services.c of Pacemaker 2.1.5.
 //
 // This package imports only the standard library. Access to the cluster is in
-// internal/pacemaker.
+// internal/system/pacemaker.
 package ocf

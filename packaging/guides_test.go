@@ -24,7 +24,10 @@ func TestTroubleshootingQuotesTheAgents(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	texts := append(messageTexts(stringLiterals(t, "../agents")), messageTexts(stringLiterals(t, "../internal"))...)
+	var texts []string
+	for _, directory := range []string{"../agents", "../internal", "../cluster", "../backup"} {
+		texts = append(texts, messageTexts(stringLiterals(t, directory))...)
+	}
 	quoted := regexp.MustCompile("`([^`]+ [^`]+)`")
 	messages := 0
 	for _, heading := range regexp.MustCompile("(?m)^### `.*").FindAllString(string(guide), -1) {
@@ -43,8 +46,7 @@ func TestTroubleshootingQuotesTheAgents(t *testing.T) {
 // TestGuidesQuoteTheScript checks that holdfast-cluster contains each message in the tables of other guides.
 func TestGuidesQuoteTheScript(t *testing.T) {
 	t.Parallel()
-	literals := append(stringLiterals(t, "../internal/cluster"), stringLiterals(t, "../cmd/holdfast-cluster")...)
-	texts := messageTexts(literals)
+	texts := messageTexts(stringLiterals(t, "../cluster"))
 	messages := 0
 	for _, name := range []string{"../docs/nodes.md", "../docs/upgrades.md"} {
 		guide, err := os.ReadFile(name)
@@ -94,7 +96,7 @@ sleep() { echo waits; exit; }
 func TestGuidesCreateTheResourcesOfTheScript(t *testing.T) {
 	t.Parallel()
 	// The script also sets the IDs of the constraints, and uses the addresses of the nodes instead of their names.
-	script := regexp.MustCompile(` (constraint-)?id=\S+| cluster_host_map=\S+|-f new\.xml `).ReplaceAllString(readText(t, "../cmd/holdfast-cluster/testdata/readers.golden"), "")
+	script := regexp.MustCompile(` (constraint-)?id=\S+| cluster_host_map=\S+|-f new\.xml `).ReplaceAllString(readText(t, "../cluster/testdata/readers.golden"), "")
 	script = regexp.MustCompile(`gcomm://\S+`).ReplaceAllString(script, "gcomm://db1,db2,db3")
 	script = regexp.MustCompile(`.*192\.168\.205\.8[2-4].*`).ReplaceAllString(script, "") // the guide creates one address for reading
 	// Only a cluster with addresses for reading has this parameter, so the guide adds it in the section on them.
@@ -132,7 +134,7 @@ func TestGuidesSetTheNotifyCommand(t *testing.T) {
 // pcs uses them for a resource that is created without op.
 func TestMetadataHasTheOperationsOfTheScript(t *testing.T) {
 	t.Parallel()
-	resources := pcsCommands(strings.ReplaceAll(readText(t, "../cmd/holdfast-cluster/testdata/example.golden"), "-f new.xml ", ""), "resource create")
+	resources := pcsCommands(strings.ReplaceAll(readText(t, "../cluster/testdata/example.golden"), "-f new.xml ", ""), "resource create")
 	for program, agent := range map[string]string{"galera": "galera", "ipaddr2": "IPaddr2"} {
 		var want, names []string
 		for _, resource := range resources {

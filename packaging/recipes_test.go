@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"holdfast/internal/mariadb/servertest"
+	"holdfast/internal/system/mariadb/servertest"
 )
 
 // recipe returns the first group of a pattern in the guide for monitoring.

@@ -13,7 +13,7 @@ import (
 	"strings"
 	"syscall"
 
-	"holdfast/internal/cli"
+	"holdfast/internal/base/cli"
 )
 
 const (

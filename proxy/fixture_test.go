@@ -14,7 +14,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"holdfast/internal/cli"
+	"holdfast/internal/base/cli"
 )
 
 const password = "pass#word 1"

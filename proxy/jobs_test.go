@@ -16,7 +16,7 @@ import (
 	"github.com/go-mysql-org/go-mysql/mysql"
 	gomysql "github.com/go-sql-driver/mysql"
 
-	"holdfast/internal/schemachange"
+	"holdfast/internal/rules/schemachange"
 	"holdfast/proxy/session"
 	"holdfast/proxy/wire"
 )

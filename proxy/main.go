@@ -19,7 +19,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"holdfast/internal/cli"
+	"holdfast/internal/base/cli"
 )
 
 // version is set when the package is built.

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"holdfast/internal/commitmark"
+	"holdfast/internal/rules/commitmark"
 )
 
 func (f *fixture) pinned(reason string) string {

@@ -11,7 +11,7 @@ import (
 
 	"github.com/go-mysql-org/go-mysql/mysql"
 
-	"holdfast/internal/movesignal"
+	"holdfast/internal/rules/movesignal"
 	"holdfast/proxy/wire"
 )
 

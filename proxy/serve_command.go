@@ -10,7 +10,7 @@ import (
 	"github.com/coreos/go-systemd/v22/daemon"
 	"github.com/spf13/cobra"
 
-	"holdfast/internal/cli"
+	"holdfast/internal/base/cli"
 	"holdfast/proxy/cluster"
 	"holdfast/proxy/credentials"
 	"holdfast/proxy/metrics"

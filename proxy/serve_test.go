@@ -10,8 +10,8 @@ import (
 
 	"github.com/go-mysql-org/go-mysql/mysql"
 
-	"holdfast/internal/cli"
-	"holdfast/internal/commitmark"
+	"holdfast/internal/base/cli"
+	"holdfast/internal/rules/commitmark"
 	"holdfast/proxy/wire"
 	"holdfast/tests/surface"
 )

@@ -23,8 +23,8 @@ import (
 
 	_ "github.com/go-sql-driver/mysql"
 
-	"holdfast/internal/commitmark"
-	"holdfast/internal/schemachange"
+	"holdfast/internal/rules/commitmark"
+	"holdfast/internal/rules/schemachange"
 )
 
 const provider = "/usr/lib/galera/libgalera_smm.so"

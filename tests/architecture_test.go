@@ -20,26 +20,12 @@ import (
 
 const module = "holdfast/"
 
-// layers lists the shared packages from the bottom up. A name includes the packages below it. A package may import its
-// own layer and the lower ones.
+// layers lists the directories of the shared packages from the bottom up. A package may import its own layer and the lower ones.
+// Each other directory is a program, which may import the layers, and no other program.
 var layers = [][]string{
-	{"ocf", "cib", "packaging", "internal/program", "internal/proc", "internal/atomicfile", "internal/flock", "internal/stall",
-		"internal/account", "internal/settings", "internal/sqltext", "internal/cli",
-		"internal/watchdog"},
-	{"internal/wsrep", "internal/fitness", "internal/link", "internal/bootstrap", "internal/nodestate", "internal/findings",
-		"internal/verdict", "internal/slo", "internal/certificate", "internal/commitmark", "internal/movesignal", "internal/gtid",
-		"internal/backupstatus", "internal/eventstate", "internal/ddl", "internal/equality", "internal/definition", "internal/schemachange",
-		"internal/writerport", "internal/capacity"},
-	{"internal/pacemaker", "internal/mariadb", "internal/binlog", "internal/rowsum", "internal/ping", "internal/qb", "internal/corosync",
-		"internal/vote", "internal/sockdiag", "internal/ports", "agents/internal"},
-}
-
-// programs lists the packages of each program. A program may import the layers, and no other program.
-var programs = [][]string{
-	{"agents/galera"}, {"agents/ipaddr2"}, {"agents/takeover"}, {"agents/arbitrator"}, {"agents/announce"}, {"agents/notify"}, {"agents/unblock"},
-	{"crmbridge"}, {"proxy"}, {"chaos"},
-	{"cmd/holdfast-cluster", "cmd/galera-certificate", "internal/cluster"},
-	{"cmd/holdfast-backup", "internal/backup"},
+	{"internal/base", "ocf", "cib", "packaging"},
+	{"internal/rules"},
+	{"internal/system", "agents/internal"},
 }
 
 // ioLayer reads Pacemaker and MariaDB. chaos does not import it, because a judge must share no reader with the product.
@@ -47,11 +33,12 @@ const ioLayer = 2
 
 // purePackages make decisions and do no I/O, so that tests need no cluster.
 var purePackages = []string{
-	"internal/backup/catalog", "internal/bootstrap", "agents/ipaddr2/plan", "crmbridge/incident", "crmbridge/sla", "crmbridge/health",
-	"internal/fitness", "internal/gtid", "internal/link", "internal/findings", "internal/verdict", "internal/nodestate", "agents/takeover/decide", "internal/certificate", "internal/mariadb/options",
-	"internal/ddl", "internal/equality", "internal/definition", "internal/schemachange", "internal/writerport",
-	"internal/capacity",
-	"internal/cluster/state", "internal/cluster/step", "internal/cluster/plan", "internal/cluster/change", "internal/cluster/check", "internal/cluster/status",
+	"agents/ipaddr2/plan", "agents/takeover/decide", "backup/catalog", "crmbridge/incident", "crmbridge/sla", "crmbridge/health",
+	"cluster/state", "cluster/step", "cluster/plan", "cluster/change", "cluster/check", "cluster/status",
+	"internal/rules/bootstrap", "internal/rules/capacity", "internal/rules/certificate", "internal/rules/ddl", "internal/rules/definition",
+	"internal/rules/equality", "internal/rules/findings", "internal/rules/fitness", "internal/rules/gtid", "internal/rules/link",
+	"internal/rules/nodestate", "internal/rules/schemachange", "internal/rules/verdict", "internal/rules/writerport",
+	"internal/system/mariadb/options",
 }
 
 // forbiddenInPure are packages for I/O.
@@ -78,20 +65,19 @@ func TestImports(t *testing.T) {
 		if isTestCode(name) {
 			continue
 		}
-		layer, program := findGroup(layers, name), findGroup(programs, name)
-		highest := layer
+		highest := findLayer(name)
 		switch {
+		case highest >= 0:
+		case isBelow(name, "internal"):
+			t.Errorf("%s is in no layer; move it into one", name)
 		case isBelow(name, "chaos"):
 			highest = ioLayer - 1
-		case program >= 0:
+		default:
 			highest = ioLayer
-		case layer < 0:
-			t.Errorf("%s is in no layer and no program; add it to one", name)
 		}
 		for _, imp := range p.Imports {
 			target, isOurs := strings.CutPrefix(imp, module)
-			targetLayer := findGroup(layers, target)
-			if isOurs && (targetLayer < 0 || targetLayer > highest) && (program < 0 || findGroup(programs, target) != program) {
+			if layer := findLayer(target); isOurs && (layer > highest || layer < 0 && findProgram(target) != findProgram(name)) {
 				t.Errorf("%s imports %s; move what both need into a layer from 0 to %d", name, target, highest)
 			}
 		}
@@ -118,12 +104,15 @@ func TestMap(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, name := range slices.Concat(slices.Concat(layers, programs)...) {
-		if !bytes.Contains(guide, []byte("`"+name+"`")) {
+	for _, p := range listPackages(t) {
+		name := strings.TrimPrefix(p.ImportPath, module)
+		isShared := isBelow(name, "internal") && strings.Count(name, "/") == 2
+		if (isShared || name == findProgram(name)) && !isTestCode(name) && !bytes.Contains(guide, []byte("`"+name+"`")) {
 			t.Errorf("CONTRIBUTING.md does not name %s; add it to the programs or the layers", name)
 		}
 	}
-	for _, path := range regexp.MustCompile("`((?:agents|chaos|cmd|crmbridge|internal|proxy|tests)/[a-zA-Z0-9_./*-]+)`").FindAllSubmatch(guide, -1) {
+	paths := regexp.MustCompile("`((?:agents|backup|chaos|cluster|crmbridge|internal|proxy|tests)/[a-zA-Z0-9_./*-]+)`")
+	for _, path := range paths.FindAllSubmatch(guide, -1) {
 		if found, _ := filepath.Glob("../" + strings.TrimSuffix(string(path[1]), "/")); len(found) == 0 {
 			t.Errorf("CONTRIBUTING.md names %s, which does not exist", path[1])
 		}
@@ -227,11 +216,16 @@ func TestFuzzInputsAreUsed(t *testing.T) {
 	}
 }
 
-// findGroup returns the index of the layer or program that has a package, or -1.
-func findGroup(groups [][]string, name string) int {
-	return slices.IndexFunc(groups, func(group []string) bool {
-		return slices.ContainsFunc(group, func(directory string) bool { return isBelow(name, directory) })
+// findLayer returns the index of the layer that has a package, or -1.
+func findLayer(name string) int {
+	return slices.IndexFunc(layers, func(layer []string) bool {
+		return slices.ContainsFunc(layer, func(directory string) bool { return isBelow(name, directory) })
 	})
+}
+
+// findProgram returns the directory of the program that has a package. Each agent is a program of its own.
+func findProgram(name string) string {
+	return regexp.MustCompile(`^(agents/)?[^/]+`).FindString(name)
 }
 
 func isBelow(name, directory string) bool { return strings.HasPrefix(name+"/", directory+"/") }

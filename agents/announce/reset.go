@@ -14,7 +14,7 @@ import (
 
 	"holdfast/agents/internal/clients"
 	"holdfast/agents/internal/lan"
-	"holdfast/internal/writerport"
+	"holdfast/internal/rules/writerport"
 )
 
 const (

@@ -9,9 +9,9 @@ import (
 	"syscall"
 	"testing"
 
-	"holdfast/internal/cluster/port"
-	"holdfast/internal/cluster/port/porttest"
-	"holdfast/internal/writerport"
+	"holdfast/cluster/port"
+	"holdfast/cluster/port/porttest"
+	"holdfast/internal/rules/writerport"
 )
 
 // No other node can reset these clients, and one that waits for an answer sends nothing.

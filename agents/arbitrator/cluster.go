@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"holdfast/cib"
-	"holdfast/internal/pacemaker"
+	"holdfast/internal/system/pacemaker"
 )
 
 // galeraAgent is the only agent that this program supports. Other agents start the server outside

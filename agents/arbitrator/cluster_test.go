@@ -3,7 +3,7 @@ package main
 import (
 	"testing"
 
-	"holdfast/internal/pacemaker"
+	"holdfast/internal/system/pacemaker"
 )
 
 func TestGaleraState(t *testing.T) {

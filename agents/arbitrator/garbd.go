@@ -18,9 +18,9 @@ import (
 	"time"
 
 	"holdfast/agents/internal/arbitrator"
-	"holdfast/internal/mariadb"
-	"holdfast/internal/mariadb/options"
-	"holdfast/internal/program"
+	"holdfast/internal/base/program"
+	"holdfast/internal/system/mariadb"
+	"holdfast/internal/system/mariadb/options"
 )
 
 // endTime is the time for garbd to end after a signal. Normally it takes 10 ms. The signal handler

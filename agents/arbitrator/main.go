@@ -11,8 +11,8 @@ import (
 
 	"holdfast/agents/internal/arbitrator"
 	"holdfast/agents/internal/servicelog"
-	"holdfast/internal/pacemaker"
-	"holdfast/internal/program"
+	"holdfast/internal/base/program"
+	"holdfast/internal/system/pacemaker"
 )
 
 func main() {

@@ -7,8 +7,8 @@ import (
 
 	"holdfast/agents/internal/arbitrator"
 	"holdfast/agents/internal/badlink"
-	"holdfast/internal/nodestate"
-	"holdfast/internal/pacemaker"
+	"holdfast/internal/rules/nodestate"
+	"holdfast/internal/system/pacemaker"
 )
 
 const (

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"holdfast/agents/internal/arbitrator"
-	"holdfast/internal/nodestate"
-	"holdfast/internal/pacemaker"
+	"holdfast/internal/rules/nodestate"
+	"holdfast/internal/system/pacemaker"
 )
 
 // fakeCluster is a cluster in which the server of db1 is down. servers are the nodes with a server.

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"holdfast/agents/internal/arbitrator"
-	"holdfast/internal/bootstrap"
+	"holdfast/internal/rules/bootstrap"
 )
 
 const probeAction = "OCF_RESKEY_CRM_meta_interval=0"

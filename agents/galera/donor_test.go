@@ -5,9 +5,9 @@ import (
 	"time"
 
 	"holdfast/agents/galera/phase"
-	"holdfast/internal/fitness"
-	"holdfast/internal/mariadb"
-	"holdfast/internal/nodestate"
+	"holdfast/internal/rules/fitness"
+	"holdfast/internal/rules/nodestate"
+	"holdfast/internal/system/mariadb"
 	"holdfast/ocf"
 )
 

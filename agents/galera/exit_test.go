@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"holdfast/agents/galera/service"
-	"holdfast/internal/mariadb"
+	"holdfast/internal/system/mariadb"
 	"holdfast/ocf"
 )
 

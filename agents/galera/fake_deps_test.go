@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"holdfast/agents/internal/admission"
-	"holdfast/internal/mariadb"
-	"holdfast/internal/pacemaker"
-	"holdfast/internal/wsrep"
+	"holdfast/internal/rules/wsrep"
+	"holdfast/internal/system/mariadb"
+	"holdfast/internal/system/pacemaker"
 )
 
 // fakeDatabase is the agent's connection to the server of the node n.

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"holdfast/agents/galera/files"
-	"holdfast/internal/bootstrap"
-	"holdfast/internal/wsrep"
+	"holdfast/internal/rules/bootstrap"
+	"holdfast/internal/rules/wsrep"
 )
 
 // fakeFiles are the files of the node n.

@@ -1,8 +1,8 @@
 package main
 
 import (
-	"holdfast/internal/bootstrap"
-	"holdfast/internal/wsrep"
+	"holdfast/internal/rules/bootstrap"
+	"holdfast/internal/rules/wsrep"
 )
 
 // members returns the nodes of the running primary component.

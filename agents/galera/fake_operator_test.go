@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"holdfast/agents/galera/service"
-	"holdfast/internal/bootstrap"
-	"holdfast/internal/wsrep"
+	"holdfast/internal/rules/bootstrap"
+	"holdfast/internal/rules/wsrep"
 	"holdfast/ocf"
 )
 

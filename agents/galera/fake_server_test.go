@@ -10,10 +10,10 @@ import (
 	"holdfast/agents/galera/service"
 	"holdfast/agents/internal/arbitrator"
 	"holdfast/agents/internal/process"
-	"holdfast/internal/bootstrap"
-	"holdfast/internal/mariadb"
-	"holdfast/internal/nodestate"
-	"holdfast/internal/wsrep"
+	"holdfast/internal/rules/bootstrap"
+	"holdfast/internal/rules/nodestate"
+	"holdfast/internal/rules/wsrep"
+	"holdfast/internal/system/mariadb"
 )
 
 // fakeServer is the server of the node n, with its unit.

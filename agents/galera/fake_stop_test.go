@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"holdfast/agents/galera/service"
-	"holdfast/internal/wsrep"
+	"holdfast/internal/rules/wsrep"
 )
 
 // Stop lets the server leave the cluster, and calls o.Choose until its process has ended.

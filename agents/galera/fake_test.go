@@ -11,10 +11,10 @@ import (
 	"holdfast/agents/galera/service"
 	"holdfast/agents/galera/transfer"
 	"holdfast/agents/internal/arbitrator"
-	"holdfast/internal/bootstrap"
-	"holdfast/internal/mariadb"
-	"holdfast/internal/pacemaker"
-	"holdfast/internal/wsrep"
+	"holdfast/internal/rules/bootstrap"
+	"holdfast/internal/rules/wsrep"
+	"holdfast/internal/system/mariadb"
+	"holdfast/internal/system/pacemaker"
 	"holdfast/ocf"
 )
 

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"holdfast/internal/nodestate"
+	"holdfast/internal/rules/nodestate"
 )
 
 // A node is promoted only when its SST is on the disk, in whatever way its server has joined.

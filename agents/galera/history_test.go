@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"holdfast/agents/galera/phase"
-	"holdfast/internal/bootstrap"
-	"holdfast/internal/mariadb"
+	"holdfast/internal/rules/bootstrap"
+	"holdfast/internal/system/mariadb"
 	"holdfast/ocf"
 )
 

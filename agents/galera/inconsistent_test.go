@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"holdfast/internal/mariadb"
+	"holdfast/internal/system/mariadb"
 	"holdfast/ocf"
 )
 

@@ -5,9 +5,9 @@ import (
 	"testing"
 	"time"
 
-	"holdfast/internal/bootstrap"
-	"holdfast/internal/nodestate"
-	"holdfast/internal/wsrep"
+	"holdfast/internal/rules/bootstrap"
+	"holdfast/internal/rules/nodestate"
+	"holdfast/internal/rules/wsrep"
 )
 
 // All nodes lose power during a long ALTER TABLE. grastate.dat marks the data of all nodes as

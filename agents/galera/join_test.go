@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"holdfast/agents/galera/phase"
-	"holdfast/internal/mariadb"
-	"holdfast/internal/nodestate"
+	"holdfast/internal/rules/nodestate"
+	"holdfast/internal/system/mariadb"
 	"holdfast/ocf"
 )
 

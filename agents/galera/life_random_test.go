@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"holdfast/internal/bootstrap"
-	"holdfast/internal/wsrep"
+	"holdfast/internal/rules/bootstrap"
+	"holdfast/internal/rules/wsrep"
 )
 
 // crashNodes kills the servers of the lost nodes, and cuts the power of these nodes if off is true. The

@@ -4,8 +4,8 @@ import (
 	"testing"
 	"time"
 
-	"holdfast/internal/bootstrap"
-	"holdfast/internal/wsrep"
+	"holdfast/internal/rules/bootstrap"
+	"holdfast/internal/rules/wsrep"
 	"holdfast/ocf"
 )
 

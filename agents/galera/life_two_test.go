@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"holdfast/internal/pacemaker"
+	"holdfast/internal/system/pacemaker"
 	"holdfast/ocf"
 )
 

@@ -22,10 +22,10 @@ import (
 	"holdfast/agents/internal/longpoll"
 	"holdfast/agents/internal/monitor"
 	"holdfast/agents/internal/process"
-	"holdfast/internal/corosync"
-	"holdfast/internal/mariadb"
-	"holdfast/internal/pacemaker"
-	"holdfast/internal/program"
+	"holdfast/internal/base/program"
+	"holdfast/internal/system/corosync"
+	"holdfast/internal/system/mariadb"
+	"holdfast/internal/system/pacemaker"
 	"holdfast/ocf"
 )
 

@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"holdfast/internal/mariadb"
-	"holdfast/internal/pacemaker"
+	"holdfast/internal/system/mariadb"
+	"holdfast/internal/system/pacemaker"
 	"holdfast/ocf"
 )
 

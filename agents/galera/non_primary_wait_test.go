@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"holdfast/agents/galera/local/system"
-	"holdfast/internal/mariadb"
-	"holdfast/internal/wsrep"
+	"holdfast/internal/rules/wsrep"
+	"holdfast/internal/system/mariadb"
 	"holdfast/ocf"
 )
 

@@ -4,8 +4,8 @@ import (
 	"strings"
 	"testing"
 
-	"holdfast/internal/bootstrap"
-	"holdfast/internal/mariadb"
+	"holdfast/internal/rules/bootstrap"
+	"holdfast/internal/system/mariadb"
 )
 
 // An operator gives up the data of db3, with an attribute on db1 and on db2. db1 keeps the attribute,

@@ -3,8 +3,8 @@ package main
 import (
 	"holdfast/agents/galera/local/system"
 	"holdfast/agents/internal/address"
-	"holdfast/internal/mariadb"
-	"holdfast/internal/mariadb/options"
+	"holdfast/internal/system/mariadb"
+	"holdfast/internal/system/mariadb/options"
 	"holdfast/ocf"
 )
 

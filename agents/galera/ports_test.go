@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"holdfast/agents/galera/transfer"
-	"holdfast/internal/mariadb"
-	"holdfast/internal/ports"
+	"holdfast/internal/system/mariadb"
+	"holdfast/internal/system/ports"
 	"holdfast/ocf"
 )
 

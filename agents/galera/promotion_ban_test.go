@@ -3,7 +3,7 @@ package main
 import (
 	"testing"
 
-	"holdfast/internal/nodestate"
+	"holdfast/internal/rules/nodestate"
 	"holdfast/ocf"
 )
 

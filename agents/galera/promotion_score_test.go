@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"holdfast/internal/nodestate"
+	"holdfast/internal/rules/nodestate"
 	"holdfast/ocf"
 )
 

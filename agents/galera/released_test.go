@@ -11,10 +11,10 @@ import (
 
 	"holdfast/agents/galera/local/resource"
 	"holdfast/agents/galera/phase"
-	"holdfast/internal/bootstrap"
-	"holdfast/internal/fitness"
-	"holdfast/internal/nodestate"
-	"holdfast/internal/pacemaker"
+	"holdfast/internal/rules/bootstrap"
+	"holdfast/internal/rules/fitness"
+	"holdfast/internal/rules/nodestate"
+	"holdfast/internal/system/pacemaker"
 )
 
 // released has what the agents of released commits wrote. Never change these files.

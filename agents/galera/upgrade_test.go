@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"holdfast/internal/mariadb"
-	"holdfast/internal/nodestate"
+	"holdfast/internal/rules/nodestate"
+	"holdfast/internal/system/mariadb"
 	"holdfast/ocf"
 )
 

@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"holdfast/internal/bootstrap"
-	"holdfast/internal/nodestate"
+	"holdfast/internal/rules/bootstrap"
+	"holdfast/internal/rules/nodestate"
 	"holdfast/ocf"
 )
 

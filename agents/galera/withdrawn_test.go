@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"holdfast/agents/galera/phase"
-	"holdfast/internal/nodestate"
+	"holdfast/internal/rules/nodestate"
 	"holdfast/ocf"
 )
 

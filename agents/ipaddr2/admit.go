@@ -13,8 +13,8 @@ import (
 	"holdfast/agents/internal/lease"
 	"holdfast/agents/internal/replicas"
 	"holdfast/agents/ipaddr2/plan"
-	"holdfast/internal/nodestate"
-	"holdfast/internal/pacemaker"
+	"holdfast/internal/rules/nodestate"
+	"holdfast/internal/system/pacemaker"
 	"holdfast/ocf"
 )
 

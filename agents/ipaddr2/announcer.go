@@ -15,7 +15,7 @@ import (
 
 	"holdfast/agents/internal/clients"
 	"holdfast/agents/internal/lan"
-	"holdfast/internal/program"
+	"holdfast/internal/base/program"
 )
 
 // announceProgram starts the program agents/announce, which continues after the agent has ended.

@@ -10,9 +10,9 @@ import (
 	"strings"
 	"time"
 
-	"holdfast/internal/nodestate"
-	"holdfast/internal/pacemaker"
-	"holdfast/internal/writerport"
+	"holdfast/internal/rules/nodestate"
+	"holdfast/internal/rules/writerport"
+	"holdfast/internal/system/pacemaker"
 	"holdfast/ocf"
 )
 

@@ -11,8 +11,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"holdfast/internal/nodestate"
-	"holdfast/internal/pacemaker"
+	"holdfast/internal/rules/nodestate"
+	"holdfast/internal/system/pacemaker"
 )
 
 // TestPublishLasting: db1 has the floating IP. It changes the list of another node only if a lasting connection is

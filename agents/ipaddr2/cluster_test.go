@@ -20,7 +20,7 @@ import (
 
 	"holdfast/agents/internal/admission"
 	"holdfast/cib"
-	"holdfast/internal/pacemaker"
+	"holdfast/internal/system/pacemaker"
 	"holdfast/ocf"
 )
 

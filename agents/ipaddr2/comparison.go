@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"holdfast/agents/internal/floating"
-	"holdfast/internal/equality"
+	"holdfast/internal/rules/equality"
 	"holdfast/ocf"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	"holdfast/agents/ipaddr2/plan"
 	"holdfast/cib"
-	"holdfast/internal/pacemaker"
+	"holdfast/internal/system/pacemaker"
 )
 
 // addressOptions are the kernel's options for a new address.

@@ -10,8 +10,8 @@ import (
 	"github.com/vishvananda/netlink/nl"
 	"golang.org/x/sys/unix"
 
-	"holdfast/internal/program"
-	"holdfast/internal/writerport"
+	"holdfast/internal/base/program"
+	"holdfast/internal/rules/writerport"
 )
 
 // drainTable returns the name of the nftables table, of the family inet, that RefuseConnections adds for ip.

@@ -8,9 +8,9 @@ import (
 	"holdfast/agents/internal/degraded"
 	"holdfast/agents/internal/lease"
 	"holdfast/agents/internal/longpoll"
-	"holdfast/internal/equality"
-	"holdfast/internal/pacemaker"
-	"holdfast/internal/wsrep"
+	"holdfast/internal/rules/equality"
+	"holdfast/internal/rules/wsrep"
+	"holdfast/internal/system/pacemaker"
 	"holdfast/ocf"
 )
 

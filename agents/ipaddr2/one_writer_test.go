@@ -22,9 +22,9 @@ import (
 	"golang.org/x/sys/unix"
 
 	"holdfast/agents/internal/admission"
-	"holdfast/internal/mariadb"
-	"holdfast/internal/mariadb/servertest"
-	"holdfast/internal/movesignal"
+	"holdfast/internal/rules/movesignal"
+	"holdfast/internal/system/mariadb"
+	"holdfast/internal/system/mariadb/servertest"
 	"holdfast/ocf"
 )
 

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"holdfast/agents/ipaddr2/plan"
-	"holdfast/internal/nodestate"
+	"holdfast/internal/rules/nodestate"
 )
 
 // released has what the agents of released commits wrote. Never change these files.

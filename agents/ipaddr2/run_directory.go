@@ -16,7 +16,7 @@ import (
 	"holdfast/agents/internal/floating"
 	"holdfast/agents/internal/lease"
 	"holdfast/agents/ipaddr2/plan"
-	"holdfast/internal/nodestate"
+	"holdfast/internal/rules/nodestate"
 )
 
 // runDirectory is a directory on a tmpfs with small files for each instance of a resource. They are

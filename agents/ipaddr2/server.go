@@ -6,7 +6,7 @@ import (
 
 	"holdfast/agents/internal/admission"
 	"holdfast/agents/internal/lease"
-	"holdfast/internal/wsrep"
+	"holdfast/internal/rules/wsrep"
 )
 
 // server is the MariaDB server of this node.

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"holdfast/agents/internal/lease"
-	"holdfast/internal/movesignal"
+	"holdfast/internal/rules/movesignal"
 	"holdfast/ocf"
 )
 

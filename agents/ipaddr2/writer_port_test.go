@@ -9,9 +9,9 @@ import (
 	"testing"
 	"time"
 
-	"holdfast/internal/cluster/port"
-	"holdfast/internal/cluster/port/porttest"
-	"holdfast/internal/writerport"
+	"holdfast/cluster/port"
+	"holdfast/cluster/port/porttest"
+	"holdfast/internal/rules/writerport"
 )
 
 func TestDrainOfTheWriterPort(t *testing.T) {

@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"holdfast/agents/internal/lease"
-	"holdfast/internal/proc"
-	"holdfast/internal/vote"
+	"holdfast/internal/base/proc"
+	"holdfast/internal/system/vote"
 )
 
 // timeout limits the wait, because the server has no limit of its own. A service that is late still gets the view.

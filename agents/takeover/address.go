@@ -15,7 +15,7 @@ import (
 	"holdfast/agents/internal/lan"
 	"holdfast/agents/internal/lease"
 	"holdfast/agents/takeover/decide"
-	"holdfast/internal/program"
+	"holdfast/internal/base/program"
 )
 
 const (

@@ -6,7 +6,7 @@ import (
 
 	"holdfast/agents/internal/floating"
 	"holdfast/agents/takeover/share"
-	"holdfast/internal/writerport"
+	"holdfast/internal/rules/writerport"
 )
 
 // shareClients lets all nodes know the connections of these floating IPs. It does not wait.

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"time"
 
-	"holdfast/internal/corosync"
+	"holdfast/internal/system/corosync"
 )
 
 // silentChecks is the number of requests in a row that Corosync must leave unanswered. A pause of the machine lets one time out.

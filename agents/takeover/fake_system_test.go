@@ -19,9 +19,9 @@ import (
 	"holdfast/agents/internal/lease"
 	"holdfast/agents/takeover/decide"
 	"holdfast/agents/takeover/share"
-	"holdfast/internal/pacemaker"
-	"holdfast/internal/writerport"
-	"holdfast/internal/wsrep"
+	"holdfast/internal/rules/writerport"
+	"holdfast/internal/rules/wsrep"
+	"holdfast/internal/system/pacemaker"
 )
 
 // fakeNode is db2 with its server, its agent and its Pacemaker, around the real event loop. It needs a bubble of synctest.

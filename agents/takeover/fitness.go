@@ -11,9 +11,9 @@ import (
 	"holdfast/agents/internal/monitor"
 	"holdfast/agents/internal/process"
 	"holdfast/agents/takeover/decide"
-	"holdfast/internal/fitness"
-	"holdfast/internal/mariadb"
-	"holdfast/internal/wsrep"
+	"holdfast/internal/rules/fitness"
+	"holdfast/internal/rules/wsrep"
+	"holdfast/internal/system/mariadb"
 )
 
 // fitnessWatch judges the server as the monitor of ocf:holdfast:galera does. It runs on a holder that Pacemaker has lost,

@@ -7,7 +7,7 @@ import (
 
 	"holdfast/agents/takeover/decide"
 	"holdfast/cib"
-	"holdfast/internal/pacemaker"
+	"holdfast/internal/system/pacemaker"
 )
 
 const (

@@ -5,8 +5,8 @@ import (
 
 	"holdfast/agents/takeover/decide"
 	"holdfast/cib"
-	"holdfast/internal/nodestate"
-	"holdfast/internal/pacemaker"
+	"holdfast/internal/rules/nodestate"
+	"holdfast/internal/system/pacemaker"
 )
 
 // A holder gives its address up for a published successor, so a node that would take no lease must have no score.

@@ -3,8 +3,8 @@ package main
 import (
 	"holdfast/agents/takeover/decide"
 	"holdfast/agents/takeover/links"
-	"holdfast/internal/link"
-	"holdfast/internal/wsrep"
+	"holdfast/internal/rules/link"
+	"holdfast/internal/rules/wsrep"
 )
 
 // longestMemberName is the length to which Galera cuts a name.

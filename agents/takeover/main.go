@@ -15,7 +15,7 @@ import (
 
 	"holdfast/agents/internal/lease"
 	"holdfast/agents/internal/replicas"
-	"holdfast/internal/pacemaker"
+	"holdfast/internal/system/pacemaker"
 )
 
 func main() {

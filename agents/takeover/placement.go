@@ -9,8 +9,8 @@ import (
 	"holdfast/agents/internal/floating"
 	"holdfast/agents/takeover/decide"
 	"holdfast/cib"
-	"holdfast/internal/fitness"
-	"holdfast/internal/nodestate"
+	"holdfast/internal/rules/fitness"
+	"holdfast/internal/rules/nodestate"
 )
 
 // placement is one version of the CIB.

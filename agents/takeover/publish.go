@@ -7,8 +7,8 @@ import (
 	"strconv"
 	"time"
 
-	"holdfast/internal/nodestate"
-	"holdfast/internal/pacemaker"
+	"holdfast/internal/rules/nodestate"
+	"holdfast/internal/system/pacemaker"
 )
 
 // resendInterval is the time after which a change that is not in the CIB is sent again. None arrives there while Corosync waits

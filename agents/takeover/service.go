@@ -14,8 +14,8 @@ import (
 	"holdfast/agents/takeover/decide"
 	"holdfast/agents/takeover/links"
 	"holdfast/agents/takeover/share"
-	"holdfast/internal/link"
-	"holdfast/internal/watchdog"
+	"holdfast/internal/base/watchdog"
+	"holdfast/internal/rules/link"
 )
 
 // tick is the longest time between two decisions. It is a third of the lifetime of a lease.

@@ -10,7 +10,7 @@ import (
 	"holdfast/agents/internal/floating"
 	"holdfast/agents/internal/servicelog"
 	"holdfast/agents/takeover/decide"
-	"holdfast/internal/movesignal"
+	"holdfast/internal/rules/movesignal"
 )
 
 const (

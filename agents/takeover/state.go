@@ -14,7 +14,7 @@ import (
 	"holdfast/agents/internal/floating"
 	"holdfast/agents/internal/lease"
 	"holdfast/agents/takeover/decide"
-	"holdfast/internal/atomicfile"
+	"holdfast/internal/base/atomicfile"
 )
 
 // savedState is what a restarted service needs, because the server reports each view only once.

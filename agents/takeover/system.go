@@ -14,10 +14,10 @@ import (
 	"holdfast/agents/internal/floating"
 	"holdfast/agents/internal/lease"
 	"holdfast/agents/takeover/decide"
-	"holdfast/internal/pacemaker"
-	"holdfast/internal/stall"
-	"holdfast/internal/verdict"
-	"holdfast/internal/wsrep"
+	"holdfast/internal/base/stall"
+	"holdfast/internal/rules/verdict"
+	"holdfast/internal/rules/wsrep"
+	"holdfast/internal/system/pacemaker"
 )
 
 // system is what the event loop reads and changes, apart from its files and its session on the server. Tests replace it.

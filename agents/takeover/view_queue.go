@@ -9,7 +9,7 @@ import (
 	"sync"
 
 	"holdfast/agents/internal/lease"
-	"holdfast/internal/atomicfile"
+	"holdfast/internal/base/atomicfile"
 )
 
 // view is a message of the program notify.

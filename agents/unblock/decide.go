@@ -10,9 +10,9 @@ import (
 
 	"holdfast/agents/internal/floating"
 	"holdfast/cib"
-	"holdfast/internal/fitness"
-	"holdfast/internal/nodestate"
-	"holdfast/internal/pacemaker"
+	"holdfast/internal/rules/fitness"
+	"holdfast/internal/rules/nodestate"
+	"holdfast/internal/system/pacemaker"
 )
 
 // observation is all that the decisions use.

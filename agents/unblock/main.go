@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"holdfast/agents/internal/servicelog"
-	"holdfast/internal/watchdog"
+	"holdfast/internal/base/watchdog"
 )
 
 // reconnectPause is the time between two attempts to connect to Pacemaker.

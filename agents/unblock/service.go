@@ -10,10 +10,10 @@ import (
 	"time"
 
 	"holdfast/cib"
-	"holdfast/internal/corosync"
-	"holdfast/internal/pacemaker"
-	"holdfast/internal/stall"
-	"holdfast/internal/watchdog"
+	"holdfast/internal/base/stall"
+	"holdfast/internal/base/watchdog"
+	"holdfast/internal/system/corosync"
+	"holdfast/internal/system/pacemaker"
 )
 
 const (

@@ -11,7 +11,7 @@ import (
 
 	"holdfast/chaos/result"
 	"holdfast/chaos/sla"
-	"holdfast/internal/slo"
+	"holdfast/internal/rules/slo"
 )
 
 type suites struct {

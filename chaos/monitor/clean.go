@@ -11,7 +11,7 @@ import (
 	"holdfast/chaos/fault"
 	"holdfast/chaos/pacemaker"
 	"holdfast/chaos/wait"
-	"holdfast/internal/fitness"
+	"holdfast/internal/rules/fitness"
 )
 
 // Target executes scripts and faults on nodes. See package target.

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"holdfast/internal/fitness"
-	"holdfast/internal/nodestate"
+	"holdfast/internal/rules/fitness"
+	"holdfast/internal/rules/nodestate"
 )
 
 // Status has the needed parts of the output of crm_mon -1 --output-as=xml (xml/api/crm_mon-2.x.rng in Pacemaker).

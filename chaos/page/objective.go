@@ -6,7 +6,7 @@ import (
 
 	"holdfast/chaos/result"
 	"holdfast/chaos/sla"
-	"holdfast/internal/slo"
+	"holdfast/internal/rules/slo"
 )
 
 // slaSection is the comparison with the objective.

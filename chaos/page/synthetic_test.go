@@ -7,7 +7,7 @@ import (
 
 	"holdfast/chaos/result"
 	"holdfast/chaos/sla"
-	"holdfast/internal/slo"
+	"holdfast/internal/rules/slo"
 )
 
 // This file creates a synthetic run with every kind of element. The title of its page is SYNTHETIC.

@@ -9,7 +9,7 @@ import (
 	"holdfast/chaos/figures"
 	"holdfast/chaos/result"
 	"holdfast/chaos/sla"
-	"holdfast/internal/slo"
+	"holdfast/internal/rules/slo"
 )
 
 // row is a fault in the summary table.

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"holdfast/chaos/result"
-	"holdfast/internal/slo"
+	"holdfast/internal/rules/slo"
 )
 
 // Terms has the objective and the longest allowed interruption. Both are optional.

@@ -8,7 +8,7 @@ import (
 
 	"holdfast/chaos/result"
 	"holdfast/chaos/sla"
-	"holdfast/internal/slo"
+	"holdfast/internal/rules/slo"
 )
 
 const day = 24 * time.Hour

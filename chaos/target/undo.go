@@ -9,8 +9,8 @@ import (
 	"path/filepath"
 
 	"holdfast/chaos/fault"
-	"holdfast/internal/atomicfile"
-	"holdfast/internal/flock"
+	"holdfast/internal/base/atomicfile"
+	"holdfast/internal/base/flock"
 )
 
 // Injected is the content of an undo file: the fault that may be injected, and how to undo it.

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"time"
 
-	"holdfast/internal/corosync/ask"
+	"holdfast/internal/system/corosync/ask"
 )
 
 // Group is the process group of the daemons. Corosync encrypts its messages, and only root and the group haclient can join.

@@ -8,8 +8,8 @@ import (
 	"os"
 	"time"
 
-	"holdfast/internal/backupstatus"
-	"holdfast/internal/findings"
+	"holdfast/internal/rules/backupstatus"
+	"holdfast/internal/rules/findings"
 )
 
 // staleStatus is the age from which the status file of holdfast-backup says nothing about the

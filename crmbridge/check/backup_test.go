@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"holdfast/internal/backupstatus"
-	"holdfast/internal/findings"
+	"holdfast/internal/rules/backupstatus"
+	"holdfast/internal/rules/findings"
 )
 
 func TestBackupChecks(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 	"os"
 	"time"
 
-	"holdfast/internal/findings"
+	"holdfast/internal/rules/findings"
 )
 
 // ServerCertificate is the certificate of this node's MariaDB server, without its key. The program

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"holdfast/internal/findings"
+	"holdfast/internal/rules/findings"
 )
 
 func TestCertificateChecks(t *testing.T) {

@@ -12,10 +12,10 @@ import (
 	"holdfast/crmbridge/journal"
 	"holdfast/crmbridge/kernel"
 	"holdfast/crmbridge/unit"
-	"holdfast/internal/backupstatus"
-	"holdfast/internal/corosync"
-	"holdfast/internal/findings"
-	"holdfast/internal/pacemaker"
+	"holdfast/internal/rules/backupstatus"
+	"holdfast/internal/rules/findings"
+	"holdfast/internal/system/corosync"
+	"holdfast/internal/system/pacemaker"
 )
 
 // Print prints each finding with its remedy, and then the number of problems: warnings and errors

@@ -14,7 +14,7 @@ import (
 	"holdfast/crmbridge/journal/journaltest"
 	"holdfast/crmbridge/kernel"
 	"holdfast/crmbridge/unit"
-	"holdfast/internal/findings"
+	"holdfast/internal/rules/findings"
 )
 
 // healthyCluster returns the state of a cluster without problems.

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"holdfast/cib"
-	"holdfast/internal/findings"
+	"holdfast/internal/rules/findings"
 )
 
 // checkCluster checks the configuration and the state of the cluster in the CIB.

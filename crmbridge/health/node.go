@@ -7,9 +7,9 @@ import (
 
 	"holdfast/cib"
 	"holdfast/crmbridge/incident"
-	"holdfast/internal/fitness"
-	"holdfast/internal/nodestate"
-	"holdfast/internal/verdict"
+	"holdfast/internal/rules/fitness"
+	"holdfast/internal/rules/nodestate"
+	"holdfast/internal/rules/verdict"
 )
 
 const (

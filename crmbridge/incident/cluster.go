@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"holdfast/internal/nodestate"
+	"holdfast/internal/rules/nodestate"
 )
 
 // OCF exit statuses that state the role of a resource (OCF 1.1, section 2.4, and Pacemaker's

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"time"
 
-	"holdfast/internal/fitness"
-	"holdfast/internal/nodestate"
+	"holdfast/internal/rules/fitness"
+	"holdfast/internal/rules/nodestate"
 )
 
 // blockingValue parses a value of the fitness attribute, and reports whether the verdict would be that clients cannot commit if

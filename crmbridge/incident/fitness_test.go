@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"holdfast/internal/fitness"
-	"holdfast/internal/verdict"
+	"holdfast/internal/rules/fitness"
+	"holdfast/internal/rules/verdict"
 )
 
 // TestFitnessCountsAsInVerdict: a fitness interrupts the service if, and only if, the verdict is that clients cannot commit.

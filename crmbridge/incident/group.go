@@ -3,7 +3,7 @@ package incident
 import (
 	"time"
 
-	"holdfast/internal/nodestate"
+	"holdfast/internal/rules/nodestate"
 )
 
 // Time limits for assigning events to incidents.

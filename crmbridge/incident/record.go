@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"holdfast/internal/fitness"
+	"holdfast/internal/rules/fitness"
 )
 
 // Schema is the version of the record format. Records of version 1, which stored durations, can be

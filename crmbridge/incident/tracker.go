@@ -5,7 +5,7 @@ import (
 	"encoding/json"
 	"time"
 
-	"holdfast/internal/nodestate"
+	"holdfast/internal/rules/nodestate"
 )
 
 // Time and memory limits of the tracker.

@@ -5,8 +5,8 @@ import (
 	"strings"
 	"time"
 
-	"holdfast/internal/fitness"
-	"holdfast/internal/nodestate"
+	"holdfast/internal/rules/fitness"
+	"holdfast/internal/rules/nodestate"
 )
 
 // verbs are the events that a scenario can contain. Each function sets the fields of an event from

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"holdfast/crmbridge/incident"
-	"holdfast/internal/program"
+	"holdfast/internal/base/program"
 )
 
 // Read reads the entries of crmbridge. If there are no paths, it reads this node's journal.

@@ -16,7 +16,7 @@ import (
 	"github.com/coreos/go-systemd/v22/journal"
 
 	"holdfast/crmbridge/incident"
-	"holdfast/internal/atomicfile"
+	"holdfast/internal/base/atomicfile"
 )
 
 // Head identifies the newest entry of a chain.

@@ -13,7 +13,7 @@ import (
 	"strings"
 	"time"
 
-	"holdfast/internal/program"
+	"holdfast/internal/base/program"
 )
 
 // maxEntrySize is the maximum size of an entry; after a larger one Follow returns an error.

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"holdfast/crmbridge/incident"
-	"holdfast/internal/verdict"
+	"holdfast/internal/rules/verdict"
 )
 
 // bucketBounds returns the upper bounds of the histogram's buckets in seconds: from an operation on

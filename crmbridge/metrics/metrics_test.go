@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"holdfast/crmbridge/incident"
-	"holdfast/internal/equality"
-	"holdfast/internal/findings"
-	"holdfast/internal/verdict"
+	"holdfast/internal/rules/equality"
+	"holdfast/internal/rules/findings"
+	"holdfast/internal/rules/verdict"
 	"holdfast/tests/golden"
 )
 

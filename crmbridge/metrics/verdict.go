@@ -1,6 +1,6 @@
 package metrics
 
-import "holdfast/internal/verdict"
+import "holdfast/internal/rules/verdict"
 
 // SetVerdict sets the metrics of the present state.
 func (s *Set) SetVerdict(v verdict.Verdict) {

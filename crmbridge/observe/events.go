@@ -11,7 +11,7 @@ import (
 	"holdfast/crmbridge/journalctl"
 	"holdfast/crmbridge/kernel"
 	"holdfast/crmbridge/unit"
-	"holdfast/internal/corosync"
+	"holdfast/internal/system/corosync"
 )
 
 // translator turns observations into events. It remembers the last known state, so that repeated

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"holdfast/crmbridge/incident"
-	"holdfast/internal/corosync"
-	"holdfast/internal/pacemaker/ipc"
+	"holdfast/internal/system/corosync"
+	"holdfast/internal/system/pacemaker/ipc"
 )
 
 // fencingView is the translator's copy of the fencing history. Operations are identified by

@@ -7,7 +7,7 @@ import (
 
 	"holdfast/cib"
 	"holdfast/crmbridge/incident"
-	"holdfast/internal/corosync"
+	"holdfast/internal/system/corosync"
 )
 
 // TestIsOtherCluster: a new cluster replaces Debian's default cluster of one node. If Pacemaker

@@ -5,7 +5,7 @@ import (
 
 	"holdfast/cib"
 	"holdfast/crmbridge/incident"
-	"holdfast/internal/nodestate"
+	"holdfast/internal/rules/nodestate"
 )
 
 // takeoverEvents returns an event if a changed attribute shows that its node has taken a floating IP early.

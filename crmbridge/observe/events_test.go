@@ -17,8 +17,8 @@ import (
 	"holdfast/crmbridge/journalctl"
 	"holdfast/crmbridge/kernel"
 	"holdfast/crmbridge/unit"
-	"holdfast/internal/corosync"
-	"holdfast/internal/pacemaker/ipc"
+	"holdfast/internal/system/corosync"
+	"holdfast/internal/system/pacemaker/ipc"
 )
 
 // noon is the time at which each test starts.

@@ -5,7 +5,7 @@ import (
 	"log/slog"
 
 	"holdfast/crmbridge/incident"
-	"holdfast/internal/pacemaker/ipc"
+	"holdfast/internal/system/pacemaker/ipc"
 )
 
 // maxWaiting is the number of observations that may wait for the translator. When it is reached,

@@ -5,7 +5,7 @@ import (
 
 	"holdfast/cib"
 	"holdfast/crmbridge/kernel"
-	"holdfast/internal/pacemaker/ipc"
+	"holdfast/internal/system/pacemaker/ipc"
 )
 
 // sourceName is the name of a source in logs and in [Update]. Events and records have an

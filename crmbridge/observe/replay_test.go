@@ -19,8 +19,8 @@ import (
 	"holdfast/crmbridge/incident"
 	"holdfast/crmbridge/journalctl"
 	"holdfast/crmbridge/kernel"
-	"holdfast/internal/corosync"
-	"holdfast/internal/pacemaker/ipc"
+	"holdfast/internal/system/corosync"
+	"holdfast/internal/system/pacemaker/ipc"
 	"holdfast/tests/golden"
 )
 

@@ -7,9 +7,9 @@ import (
 	"sync"
 	"time"
 
-	"holdfast/internal/corosync"
-	"holdfast/internal/pacemaker/ipc"
-	"holdfast/internal/qb"
+	"holdfast/internal/system/corosync"
+	"holdfast/internal/system/pacemaker/ipc"
+	"holdfast/internal/system/qb"
 )
 
 // How long a source waits before it tries to connect again.

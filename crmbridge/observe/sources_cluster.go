@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"holdfast/cib"
-	"holdfast/internal/corosync"
-	"holdfast/internal/pacemaker/ipc"
-	"holdfast/internal/qb"
+	"holdfast/internal/system/corosync"
+	"holdfast/internal/system/pacemaker/ipc"
+	"holdfast/internal/system/qb"
 )
 
 // connection is a connection to a daemon of Pacemaker or Corosync.

@@ -14,8 +14,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"holdfast/cib"
-	"holdfast/internal/pacemaker/ipc"
-	"holdfast/internal/qb"
+	"holdfast/internal/system/pacemaker/ipc"
+	"holdfast/internal/system/qb"
 )
 
 // daemonConn is a connection to a simulated CIB manager or fencer. It answers requests, and sends

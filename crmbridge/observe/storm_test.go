@@ -18,7 +18,7 @@ import (
 	"time"
 
 	"holdfast/crmbridge/incident"
-	"holdfast/internal/qb"
+	"holdfast/internal/system/qb"
 )
 
 // The size of the storm, and the memory that the daemon may use afterwards.

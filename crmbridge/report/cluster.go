@@ -14,7 +14,7 @@ import (
 	"holdfast/crmbridge/incident"
 	"holdfast/crmbridge/journal"
 	"holdfast/crmbridge/sla"
-	"holdfast/internal/corosync"
+	"holdfast/internal/system/corosync"
 )
 
 // ReadCluster reads what all nodes have kept about a window. It reads this node's journal only if the daemon does

@@ -17,7 +17,7 @@ import (
 	"holdfast/crmbridge/journal"
 	"holdfast/crmbridge/journal/journaltest"
 	"holdfast/crmbridge/sla"
-	"holdfast/internal/slo"
+	"holdfast/internal/rules/slo"
 )
 
 // takeOver returns the history of a journal, and a store that has taken it over.

@@ -7,7 +7,7 @@ import (
 
 	"holdfast/crmbridge/incident"
 	"holdfast/crmbridge/sla"
-	"holdfast/internal/fitness"
+	"holdfast/internal/rules/fitness"
 )
 
 func TestStallIsPrintedWithItsCause(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 	"holdfast/crmbridge/incident"
 	"holdfast/crmbridge/journal"
 	"holdfast/crmbridge/sla"
-	"holdfast/internal/slo"
+	"holdfast/internal/rules/slo"
 )
 
 // coveredSpans returns the times of a run in which its node would have recorded an interruption. events are all events

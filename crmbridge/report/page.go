@@ -10,7 +10,7 @@ import (
 	"holdfast/crmbridge/incident"
 	"holdfast/crmbridge/journal"
 	"holdfast/crmbridge/sla"
-	"holdfast/internal/slo"
+	"holdfast/internal/rules/slo"
 )
 
 //go:embed page.html

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"holdfast/crmbridge/sla"
-	"holdfast/internal/slo"
+	"holdfast/internal/rules/slo"
 )
 
 // PrintVerdict prints the verdict, the figures, and a table of the causes.

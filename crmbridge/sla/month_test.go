@@ -7,7 +7,7 @@ import (
 	_ "time/tzdata"
 
 	"holdfast/crmbridge/incident"
-	"holdfast/internal/slo"
+	"holdfast/internal/rules/slo"
 )
 
 func TestParseMonth(t *testing.T) {

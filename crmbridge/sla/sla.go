@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"holdfast/crmbridge/incident"
-	"holdfast/internal/slo"
+	"holdfast/internal/rules/slo"
 )
 
 // Terms are the objective and how to apply it.

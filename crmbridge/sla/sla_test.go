@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"holdfast/crmbridge/incident"
-	"holdfast/internal/slo"
+	"holdfast/internal/rules/slo"
 )
 
 // now returns the fixed time at which the windows of the tests end.

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"holdfast/internal/program"
+	"holdfast/internal/base/program"
 )
 
 func must(t *testing.T, err error) {

@@ -11,7 +11,7 @@ import (
 	"slices"
 	"strings"
 
-	"holdfast/internal/program"
+	"holdfast/internal/base/program"
 )
 
 const (

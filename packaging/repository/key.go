@@ -9,7 +9,7 @@ import (
 	"regexp"
 	"strings"
 
-	"holdfast/internal/program"
+	"holdfast/internal/base/program"
 )
 
 // signingKey is a secret key in a keyring of gpg.

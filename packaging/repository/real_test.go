@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"holdfast/internal/program"
+	"holdfast/internal/base/program"
 	"holdfast/tests/lab/image"
 )
 

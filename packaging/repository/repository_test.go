@@ -11,7 +11,7 @@ import (
 	"syscall"
 	"testing"
 
-	"holdfast/internal/program"
+	"holdfast/internal/base/program"
 )
 
 // smallPackages returns the files of some empty packages.

@@ -16,8 +16,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"holdfast/internal/commitmark"
-	"holdfast/internal/movesignal"
+	"holdfast/internal/rules/commitmark"
+	"holdfast/internal/rules/movesignal"
 	"holdfast/proxy/credentials"
 	"holdfast/proxy/metrics"
 	"holdfast/proxy/wire"

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"holdfast/internal/movesignal"
+	"holdfast/internal/rules/movesignal"
 )
 
 func TestJudge(t *testing.T) {

@@ -3,7 +3,7 @@ package cluster
 import (
 	"time"
 
-	"holdfast/internal/movesignal"
+	"holdfast/internal/rules/movesignal"
 )
 
 const (

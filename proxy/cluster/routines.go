@@ -7,7 +7,7 @@ import (
 
 	"github.com/go-mysql-org/go-mysql/mysql"
 
-	"holdfast/internal/commitmark"
+	"holdfast/internal/rules/commitmark"
 )
 
 // catalog has the last list of the routines. The server reports neither a named lock that a routine takes, nor each

@@ -7,8 +7,8 @@ import (
 
 	"github.com/go-mysql-org/go-mysql/mysql"
 
-	"holdfast/internal/schemachange"
-	"holdfast/internal/sqltext"
+	"holdfast/internal/base/sqltext"
+	"holdfast/internal/rules/schemachange"
 	"holdfast/proxy/cluster"
 	"holdfast/proxy/wire"
 )

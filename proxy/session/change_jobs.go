@@ -9,7 +9,7 @@ import (
 
 	"github.com/go-mysql-org/go-mysql/mysql"
 
-	"holdfast/internal/schemachange"
+	"holdfast/internal/rules/schemachange"
 	"holdfast/proxy/cluster"
 	"holdfast/proxy/wire"
 )

@@ -8,9 +8,9 @@ import (
 
 	"github.com/go-mysql-org/go-mysql/mysql"
 
-	"holdfast/internal/ddl"
-	"holdfast/internal/schemachange"
-	"holdfast/internal/sqltext"
+	"holdfast/internal/base/sqltext"
+	"holdfast/internal/rules/ddl"
+	"holdfast/internal/rules/schemachange"
 	"holdfast/proxy/statement"
 )
 

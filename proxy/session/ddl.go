@@ -8,7 +8,7 @@ import (
 
 	"github.com/go-mysql-org/go-mysql/mysql"
 
-	"holdfast/internal/ddl"
+	"holdfast/internal/rules/ddl"
 	"holdfast/proxy/cluster"
 	"holdfast/proxy/statement"
 	"holdfast/proxy/wire"

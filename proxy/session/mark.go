@@ -8,7 +8,7 @@ import (
 
 	"github.com/go-mysql-org/go-mysql/mysql"
 
-	"holdfast/internal/commitmark"
+	"holdfast/internal/rules/commitmark"
 	"holdfast/proxy/cluster"
 )
 

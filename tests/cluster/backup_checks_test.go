@@ -12,8 +12,8 @@ import (
 	"strings"
 	"testing"
 
-	"holdfast/internal/backupstatus"
-	"holdfast/internal/findings"
+	"holdfast/internal/rules/backupstatus"
+	"holdfast/internal/rules/findings"
 	"holdfast/tests/lab"
 )
 

@@ -13,7 +13,7 @@ import (
 
 	"holdfast/crmbridge/incident"
 	"holdfast/crmbridge/sla"
-	"holdfast/internal/slo"
+	"holdfast/internal/rules/slo"
 	"holdfast/tests/lab"
 )
 

@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"holdfast/internal/cluster/plan"
-	"holdfast/internal/verdict"
+	"holdfast/cluster/plan"
+	"holdfast/internal/rules/verdict"
 	"holdfast/tests/lab"
 )
 

@@ -19,7 +19,7 @@ import (
 
 	"github.com/go-sql-driver/mysql"
 
-	"holdfast/internal/movesignal"
+	"holdfast/internal/rules/movesignal"
 	"holdfast/tests/lab"
 )
 

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"holdfast/internal/verdict"
+	"holdfast/internal/rules/verdict"
 	"holdfast/tests/lab"
 )
 

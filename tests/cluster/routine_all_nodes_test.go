@@ -9,8 +9,8 @@ import (
 	"strings"
 	"testing"
 
-	"holdfast/internal/cluster/status"
-	"holdfast/internal/verdict"
+	"holdfast/cluster/status"
+	"holdfast/internal/rules/verdict"
 	"holdfast/tests/lab"
 )
 

@@ -17,7 +17,7 @@ func listServerTestPackages(t *testing.T) []string {
 	t.Helper()
 	list := func(tags string) []string {
 		out, err := exec.CommandContext(t.Context(), "go", "list", "-tags", tags, "-f", "{{.ImportPath}} {{.TestGoFiles}} {{.XTestGoFiles}}",
-			"holdfast/internal/...", "holdfast/cmd/...", "holdfast/agents/internal/...").Output()
+			"holdfast/internal/...", "holdfast/cluster/...", "holdfast/backup/...", "holdfast/agents/internal/...").Output()
 		if err != nil {
 			t.Fatalf("list the packages: %v", err)
 		}

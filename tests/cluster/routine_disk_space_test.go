@@ -9,8 +9,8 @@ import (
 	"strings"
 	"testing"
 
-	"holdfast/internal/backupstatus"
-	"holdfast/internal/verdict"
+	"holdfast/internal/rules/backupstatus"
+	"holdfast/internal/rules/verdict"
 )
 
 // testLogsFillTheDisk gives the binary logs of one node a small disk, and lets ordinary writes fill it.

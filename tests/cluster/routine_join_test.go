@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"holdfast/internal/verdict"
+	"holdfast/internal/rules/verdict"
 	"holdfast/tests/lab"
 )
 

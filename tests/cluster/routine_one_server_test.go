@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"holdfast/internal/verdict"
+	"holdfast/internal/rules/verdict"
 	"holdfast/tests/lab"
 )
 

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"holdfast/internal/cluster/plan"
+	"holdfast/cluster/plan"
 	"holdfast/tests/lab"
 )
 

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"holdfast/internal/schemachange"
+	"holdfast/internal/rules/schemachange"
 )
 
 // Queries for schemaLab.catch.

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"holdfast/internal/backup/disk"
+	"holdfast/backup/disk"
 	"holdfast/tests/lab"
 )
 

@@ -42,7 +42,7 @@ func TestOverrideSettings(t *testing.T) {
 // a new cluster. They must configure the heartbeat agents, but not fencing. pcs rejects a parameter
 // that an agent does not have, so the test also checks the parameters.
 func TestHeartbeatCommands(t *testing.T) {
-	out, err := exec.CommandContext(t.Context(), "sed", "-n", heartbeatCommands, "../../cmd/holdfast-cluster/testdata/example.golden").CombinedOutput()
+	out, err := exec.CommandContext(t.Context(), "sed", "-n", heartbeatCommands, "../../cluster/testdata/example.golden").CombinedOutput()
 	if err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"holdfast/internal/mariadb"
+	"holdfast/internal/system/mariadb"
 )
 
 // Absent returns a client whose server does not run.

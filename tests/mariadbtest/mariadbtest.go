@@ -13,8 +13,8 @@ import (
 	"testing"
 	"time"
 
-	"holdfast/internal/mariadb"
-	"holdfast/internal/program"
+	"holdfast/internal/base/program"
+	"holdfast/internal/system/mariadb"
 )
 
 // options are those of a node with packaging/backup/80-binary-logs.cnf, with small files. %[1]s is the

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"holdfast/agents/internal/disk"
-	"holdfast/internal/stall"
-	"holdfast/internal/wsrep"
+	"holdfast/internal/base/stall"
+	"holdfast/internal/rules/wsrep"
 )
 
 // DataState shows whether a state transfer makes progress. Files that the joining server itself writes

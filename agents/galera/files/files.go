@@ -13,9 +13,9 @@ import (
 	"syscall"
 
 	"holdfast/agents/internal/disk"
-	"holdfast/internal/atomicfile"
-	"holdfast/internal/stall"
-	"holdfast/internal/wsrep"
+	"holdfast/internal/base/atomicfile"
+	"holdfast/internal/base/stall"
+	"holdfast/internal/rules/wsrep"
 )
 
 // Files are the files in datadir. A method with a context returns when the context ends, because a failed disk may

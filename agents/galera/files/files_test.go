@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"holdfast/agents/internal/disk"
-	"holdfast/internal/bootstrap"
-	"holdfast/internal/wsrep"
+	"holdfast/internal/rules/bootstrap"
+	"holdfast/internal/rules/wsrep"
 )
 
 func TestSetSafeToBootstrap(t *testing.T) {

@@ -10,8 +10,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"holdfast/internal/flock"
-	"holdfast/internal/stall"
+	"holdfast/internal/base/flock"
+	"holdfast/internal/base/stall"
 )
 
 // flushedFile has the identity of the data that Flush has last written to the disk.

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"holdfast/agents/internal/disk"
-	"holdfast/internal/stall"
+	"holdfast/internal/base/stall"
 )
 
 // MoveDatadir renames datadir, creates an empty one, and returns the new name of the old one. It also

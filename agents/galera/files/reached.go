@@ -7,9 +7,9 @@ import (
 	"path/filepath"
 	"strings"
 
-	"holdfast/internal/atomicfile"
-	"holdfast/internal/bootstrap"
-	"holdfast/internal/stall"
+	"holdfast/internal/base/atomicfile"
+	"holdfast/internal/base/stall"
+	"holdfast/internal/rules/bootstrap"
 )
 
 // stateDir has what must outlast a reboot, and must not go back in time with the volume of datadir.

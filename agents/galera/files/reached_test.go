@@ -3,7 +3,7 @@ package files
 import (
 	"testing"
 
-	"holdfast/internal/bootstrap"
+	"holdfast/internal/rules/bootstrap"
 )
 
 func TestReached(t *testing.T) {

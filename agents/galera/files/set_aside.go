@@ -11,8 +11,8 @@ import (
 	"strings"
 	"syscall"
 
-	"holdfast/internal/atomicfile"
-	"holdfast/internal/stall"
+	"holdfast/internal/base/atomicfile"
+	"holdfast/internal/base/stall"
 )
 
 // A state transfer deletes everything in the directories of the server, except some names: the suffix .sst with

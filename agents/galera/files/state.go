@@ -7,8 +7,8 @@ import (
 	"os"
 	"path/filepath"
 
-	"holdfast/internal/atomicfile"
-	"holdfast/internal/flock"
+	"holdfast/internal/base/atomicfile"
+	"holdfast/internal/base/flock"
 )
 
 // RunDir has the files that describe running processes, so a reboot deletes it.

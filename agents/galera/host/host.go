@@ -10,7 +10,7 @@ import (
 	"strings"
 	"syscall"
 
-	"holdfast/internal/account"
+	"holdfast/internal/base/account"
 )
 
 // Host answers questions about the files, accounts and packages of this machine.

@@ -9,7 +9,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"holdfast/internal/program"
+	"holdfast/internal/base/program"
 )
 
 // packageStateTimeout limits a query to dpkg's database.

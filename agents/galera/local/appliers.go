@@ -7,8 +7,8 @@ import (
 
 	"holdfast/agents/galera/local/system"
 	"holdfast/agents/galera/phase"
-	"holdfast/internal/mariadb"
-	"holdfast/internal/nodestate"
+	"holdfast/internal/rules/nodestate"
+	"holdfast/internal/system/mariadb"
 )
 
 // Several appliers can deadlock, or apply write-sets in an order that breaks a foreign key. The statements that have caused

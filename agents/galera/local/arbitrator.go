@@ -11,8 +11,8 @@ import (
 
 	"holdfast/agents/galera/local/system"
 	"holdfast/agents/internal/arbitrator"
-	"holdfast/internal/fitness"
-	"holdfast/internal/nodestate"
+	"holdfast/internal/rules/fitness"
+	"holdfast/internal/rules/nodestate"
 )
 
 // EnsureArbitrator starts the arbitrator's unit if the server of this node is down. The arbitrator

@@ -11,10 +11,10 @@ import (
 	"holdfast/agents/galera/local/system"
 	"holdfast/agents/galera/transfer"
 	"holdfast/agents/internal/address"
-	"holdfast/internal/fitness"
-	"holdfast/internal/mariadb"
-	"holdfast/internal/nodestate"
-	"holdfast/internal/ports"
+	"holdfast/internal/rules/fitness"
+	"holdfast/internal/rules/nodestate"
+	"holdfast/internal/system/mariadb"
+	"holdfast/internal/system/ports"
 )
 
 // moveTime is the time in which the floating IP leaves a locked donor, if another node can have it.

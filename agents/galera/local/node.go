@@ -13,9 +13,9 @@ import (
 	"holdfast/agents/galera/local/resource"
 	"holdfast/agents/galera/local/system"
 	"holdfast/agents/galera/phase"
-	"holdfast/internal/fitness"
-	"holdfast/internal/nodestate"
-	"holdfast/internal/pacemaker"
+	"holdfast/internal/rules/fitness"
+	"holdfast/internal/rules/nodestate"
+	"holdfast/internal/system/pacemaker"
 	"holdfast/ocf"
 )
 

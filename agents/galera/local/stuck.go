@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"holdfast/agents/galera/local/system"
-	"holdfast/internal/fitness"
-	"holdfast/internal/mariadb"
+	"holdfast/internal/rules/fitness"
+	"holdfast/internal/system/mariadb"
 	"holdfast/ocf"
 )
 

@@ -10,7 +10,7 @@ import (
 
 	"holdfast/agents/galera/service"
 	"holdfast/agents/internal/address"
-	"holdfast/internal/mariadb"
+	"holdfast/internal/system/mariadb"
 	"holdfast/ocf"
 )
 

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"holdfast/internal/mariadb"
+	"holdfast/internal/system/mariadb"
 )
 
 func TestCheckConfiguration(t *testing.T) {

@@ -6,11 +6,11 @@ import (
 	"time"
 
 	"holdfast/agents/galera/local/resource"
-	"holdfast/internal/bootstrap"
-	"holdfast/internal/fitness"
-	"holdfast/internal/mariadb"
-	"holdfast/internal/nodestate"
-	"holdfast/internal/pacemaker"
+	"holdfast/internal/rules/bootstrap"
+	"holdfast/internal/rules/fitness"
+	"holdfast/internal/rules/nodestate"
+	"holdfast/internal/system/mariadb"
+	"holdfast/internal/system/pacemaker"
 	"holdfast/ocf"
 )
 

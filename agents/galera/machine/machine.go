@@ -17,8 +17,8 @@ import (
 	"holdfast/agents/galera/phase/stopping"
 	"holdfast/agents/galera/phase/waiting"
 	"holdfast/agents/internal/monitor"
-	"holdfast/internal/mariadb"
-	"holdfast/internal/pacemaker"
+	"holdfast/internal/system/mariadb"
+	"holdfast/internal/system/pacemaker"
 	"holdfast/ocf"
 )
 

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"holdfast/internal/fitness"
+	"holdfast/internal/rules/fitness"
 )
 
 // Phase is the state of this node's server between two actions.

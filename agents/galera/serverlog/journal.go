@@ -7,7 +7,7 @@ import (
 
 	"github.com/coreos/go-systemd/v22/journal"
 
-	"holdfast/internal/stall"
+	"holdfast/internal/base/stall"
 )
 
 // The journal entries that crmbridge reads (crmbridge(8), SERVERS). Only the agent can find out

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
-	"holdfast/internal/program"
-	"holdfast/internal/stall"
+	"holdfast/internal/base/program"
+	"holdfast/internal/base/stall"
 )
 
 // The part of the log in which the agent searches for the error of a failed start. Such a start

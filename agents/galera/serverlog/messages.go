@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"strings"
 
-	"holdfast/internal/mariadb"
+	"holdfast/internal/system/mariadb"
 )
 
 // consequentialErrors returns the first words of errors that the server logs only as a consequence

@@ -13,9 +13,9 @@ import (
 
 	"holdfast/agents/galera/files"
 	"holdfast/agents/galera/serverlog"
-	"holdfast/internal/mariadb"
-	"holdfast/internal/mariadb/options"
-	"holdfast/internal/stall"
+	"holdfast/internal/base/stall"
+	"holdfast/internal/system/mariadb"
+	"holdfast/internal/system/mariadb/options"
 )
 
 // CachedConfig returns the result of [mariadb.ReadCachedConfig]; false if there is none.

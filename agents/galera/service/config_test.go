@@ -7,7 +7,7 @@ import (
 	"slices"
 	"testing"
 
-	"holdfast/internal/mariadb"
+	"holdfast/internal/system/mariadb"
 )
 
 func TestMissingMount(t *testing.T) {

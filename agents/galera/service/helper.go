@@ -17,7 +17,7 @@ import (
 	"holdfast/agents/galera/files"
 	"holdfast/agents/galera/serverlog"
 	"holdfast/agents/internal/disk"
-	"holdfast/internal/mariadb"
+	"holdfast/internal/system/mariadb"
 )
 
 const (

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"holdfast/agents/internal/disk"
-	"holdfast/internal/mariadb"
+	"holdfast/internal/system/mariadb"
 )
 
 // A recovery run can outlast its action. A later action uses its result if the output shows that the run has

@@ -12,7 +12,7 @@ import (
 	godbus "github.com/godbus/dbus/v5"
 
 	"holdfast/agents/galera/serverlog"
-	"holdfast/internal/wsrep"
+	"holdfast/internal/rules/wsrep"
 )
 
 // viewDir is a directory in /run for the result of the query: the server's user cannot write in

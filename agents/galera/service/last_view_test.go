@@ -4,7 +4,7 @@ import (
 	"errors"
 	"testing"
 
-	"holdfast/internal/wsrep"
+	"holdfast/internal/rules/wsrep"
 )
 
 // The logs come from mariadbd 10.11.19 with --bootstrap.

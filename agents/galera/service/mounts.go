@@ -9,8 +9,8 @@ import (
 	"path/filepath"
 	"strings"
 
-	"holdfast/internal/mariadb"
-	"holdfast/internal/stall"
+	"holdfast/internal/base/stall"
+	"holdfast/internal/system/mariadb"
 )
 
 // readMissingMount returns the value of MissingMount. The file fstab is /etc/fstab.

@@ -2,7 +2,7 @@ package service
 
 import (
 	"holdfast/agents/internal/admission"
-	"holdfast/internal/mariadb"
+	"holdfast/internal/system/mariadb"
 )
 
 // Options holds the server options that come from the parameters of the resource. They are the same

@@ -18,7 +18,7 @@ import (
 	"holdfast/agents/galera/host"
 	"holdfast/agents/internal/arbitrator"
 	"holdfast/agents/internal/process"
-	"holdfast/internal/stall"
+	"holdfast/internal/base/stall"
 )
 
 const (

@@ -12,7 +12,7 @@ import (
 	"holdfast/agents/galera/files"
 	"holdfast/agents/internal/admission"
 	"holdfast/agents/internal/lease"
-	"holdfast/internal/atomicfile"
+	"holdfast/internal/base/atomicfile"
 )
 
 const (

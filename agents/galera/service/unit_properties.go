@@ -11,7 +11,7 @@ import (
 	"github.com/coreos/go-systemd/v22/dbus"
 
 	"holdfast/agents/internal/process"
-	"holdfast/internal/mariadb/options"
+	"holdfast/internal/system/mariadb/options"
 )
 
 // unit contains the properties of mariadb.service, including its drop-ins

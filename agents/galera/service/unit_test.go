@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"holdfast/internal/mariadb"
+	"holdfast/internal/system/mariadb"
 	"holdfast/tests/golden"
 )
 

@@ -12,8 +12,8 @@ import (
 	"slices"
 	"time"
 
-	"holdfast/internal/mariadb/options"
-	"holdfast/internal/writerport"
+	"holdfast/internal/rules/writerport"
+	"holdfast/internal/system/mariadb/options"
 )
 
 // Observation is the state of the local server after its connection to a peer has closed.

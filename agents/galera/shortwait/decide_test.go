@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"holdfast/internal/mariadb/options"
+	"holdfast/internal/system/mariadb/options"
 )
 
 const ms = time.Millisecond

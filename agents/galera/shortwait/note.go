@@ -7,9 +7,9 @@ import (
 	"os"
 	"time"
 
-	"holdfast/internal/flock"
-	"holdfast/internal/mariadb"
-	"holdfast/internal/mariadb/options"
+	"holdfast/internal/base/flock"
+	"holdfast/internal/system/mariadb"
+	"holdfast/internal/system/mariadb/options"
 )
 
 // note is a file with the lowered and the usual timeout, for as long as the server may have the lowered one.

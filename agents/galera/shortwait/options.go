@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"time"
 
-	"holdfast/internal/mariadb"
-	"holdfast/internal/mariadb/options"
+	"holdfast/internal/system/mariadb"
+	"holdfast/internal/system/mariadb/options"
 )
 
 const suspectOption = "evs.suspect_timeout"

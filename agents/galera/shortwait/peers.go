@@ -9,7 +9,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"holdfast/internal/sockdiag"
+	"holdfast/internal/system/sockdiag"
 )
 
 // listSilences returns, for each peer with an open connection from or to one of the ports, the time since its

@@ -15,10 +15,10 @@ import (
 	"github.com/coreos/go-systemd/v22/journal"
 	"golang.org/x/sys/unix"
 
-	"holdfast/internal/mariadb"
-	"holdfast/internal/sockdiag"
-	"holdfast/internal/writerport"
-	"holdfast/internal/wsrep"
+	"holdfast/internal/rules/writerport"
+	"holdfast/internal/rules/wsrep"
+	"holdfast/internal/system/mariadb"
+	"holdfast/internal/system/sockdiag"
 )
 
 // Server is the local server.

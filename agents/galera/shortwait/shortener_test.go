@@ -12,8 +12,8 @@ import (
 	"testing"
 	"time"
 
-	"holdfast/internal/mariadb"
-	"holdfast/internal/sockdiag"
+	"holdfast/internal/system/mariadb"
+	"holdfast/internal/system/sockdiag"
 )
 
 // fakeServer has evs.suspect_timeout. during runs while the timeout is lowered; its error ends the statement.

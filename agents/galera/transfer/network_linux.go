@@ -13,8 +13,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"holdfast/agents/internal/tcpsocket"
-	"holdfast/internal/account"
-	"holdfast/internal/ports"
+	"holdfast/internal/base/account"
+	"holdfast/internal/system/ports"
 )
 
 // Network is the network of this node.

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"holdfast/internal/ports"
+	"holdfast/internal/system/ports"
 )
 
 func TestMustEnd(t *testing.T) {

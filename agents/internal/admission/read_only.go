@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"holdfast/internal/nodestate"
+	"holdfast/internal/rules/nodestate"
 )
 
 const (

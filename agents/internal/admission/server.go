@@ -18,7 +18,7 @@ import (
 	"time"
 
 	"holdfast/agents/internal/lease"
-	"holdfast/internal/mariadb"
+	"holdfast/internal/system/mariadb"
 )
 
 // Server is the server of this node.

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"holdfast/internal/movesignal"
+	"holdfast/internal/rules/movesignal"
 )
 
 // formerWriterFile exists from when the node gives up an address for writing until the sessions of that time are killed.

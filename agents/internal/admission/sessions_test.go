@@ -15,8 +15,8 @@ import (
 	"testing"
 	"time"
 
-	"holdfast/internal/mariadb"
-	"holdfast/internal/mariadb/servertest"
+	"holdfast/internal/system/mariadb"
+	"holdfast/internal/system/mariadb/servertest"
 )
 
 // relay returns a socket that leads to the server. The client gets no answer to a KILL, as if it blocked. The relay accepts

@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"holdfast/agents/internal/lease"
-	"holdfast/internal/movesignal"
+	"holdfast/internal/rules/movesignal"
 )
 
 // leavingLock is locked by an action that may end sessions of an address for writing. It ends with the process, so a

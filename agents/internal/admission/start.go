@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"os"
 
-	"holdfast/internal/mariadb"
-	"holdfast/internal/nodestate"
+	"holdfast/internal/rules/nodestate"
+	"holdfast/internal/system/mariadb"
 )
 
 // nextServer is the start time in a file that is written before the server starts.

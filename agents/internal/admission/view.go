@@ -11,7 +11,7 @@ import (
 	"slices"
 	"syscall"
 
-	"holdfast/internal/wsrep"
+	"holdfast/internal/rules/wsrep"
 )
 
 // ReadView reads gvwstate.dat in a directory. Galera writes this file when a primary view forms. The server reports the

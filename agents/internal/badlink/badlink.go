@@ -1,5 +1,5 @@
 // Package badlink is the file with which holdfast-takeover.service tells the galera agent and the arbitrator that this
-// node must stay out of Galera. internal/link/DESIGN.md has the rules.
+// node must stay out of Galera. internal/rules/link/DESIGN.md has the rules.
 package badlink
 
 import (
@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"holdfast/agents/internal/lease"
-	"holdfast/internal/atomicfile"
+	"holdfast/internal/base/atomicfile"
 )
 
 const (

@@ -13,9 +13,9 @@ import (
 	"path/filepath"
 	"time"
 
-	"holdfast/internal/flock"
-	"holdfast/internal/pacemaker"
-	"holdfast/internal/program"
+	"holdfast/internal/base/flock"
+	"holdfast/internal/base/program"
+	"holdfast/internal/system/pacemaker"
 	"holdfast/ocf"
 )
 

@@ -12,7 +12,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"holdfast/internal/stall"
+	"holdfast/internal/base/stall"
 )
 
 // Disk has the directories of a server.

@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"holdfast/agents/internal/admission"
-	"holdfast/internal/eventstate"
-	"holdfast/internal/mariadb"
-	"holdfast/internal/sqltext"
+	"holdfast/internal/base/sqltext"
+	"holdfast/internal/rules/eventstate"
+	"holdfast/internal/system/mariadb"
 )
 
 // Keeper does the part of one node that needs the cluster. Stopping the scheduler does not; see [admission.Conn.ObserveScheduler].

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"holdfast/agents/internal/admission"
-	"holdfast/internal/eventstate"
+	"holdfast/internal/rules/eventstate"
 	"holdfast/tests/mariadbtest"
 )
 

@@ -6,9 +6,9 @@ import (
 	"strconv"
 	"strings"
 
-	"holdfast/internal/eventstate"
-	"holdfast/internal/mariadb"
-	"holdfast/internal/sqltext"
+	"holdfast/internal/base/sqltext"
+	"holdfast/internal/rules/eventstate"
+	"holdfast/internal/system/mariadb"
 )
 
 // session is a session whose writes are replicated.

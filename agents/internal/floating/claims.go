@@ -7,7 +7,7 @@ import (
 	"strconv"
 
 	"holdfast/cib"
-	"holdfast/internal/nodestate"
+	"holdfast/internal/rules/nodestate"
 )
 
 // Claim is another node that has a floating IP, as far as the CIB shows.

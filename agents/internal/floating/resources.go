@@ -11,8 +11,8 @@ import (
 	"strings"
 
 	"holdfast/cib"
-	"holdfast/internal/nodestate"
-	"holdfast/internal/pacemaker"
+	"holdfast/internal/rules/nodestate"
+	"holdfast/internal/system/pacemaker"
 )
 
 // Configuration is what the CIB has about the floating IPs of the servers.

@@ -12,7 +12,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"holdfast/internal/writerport"
+	"holdfast/internal/rules/writerport"
 )
 
 // The flags of a TCP segment (RFC 9293, section 3.1).

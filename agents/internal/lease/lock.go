@@ -9,7 +9,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"holdfast/internal/flock"
+	"holdfast/internal/base/flock"
 )
 
 // Lock waits until no other process has the lock with this path. If it cannot get the lock before ctx ends, the caller

@@ -4,8 +4,8 @@ import (
 	"context"
 
 	"holdfast/agents/internal/process"
-	"holdfast/internal/fitness"
-	"holdfast/internal/mariadb"
+	"holdfast/internal/rules/fitness"
+	"holdfast/internal/system/mariadb"
 )
 
 // Appliers is a server whose threads can be observed.

@@ -3,8 +3,8 @@ package monitor
 import (
 	"context"
 
-	"holdfast/internal/fitness"
-	"holdfast/internal/mariadb"
+	"holdfast/internal/rules/fitness"
+	"holdfast/internal/system/mariadb"
 )
 
 // observeUnlocked is observe, but first tries to end a global read lock that would make the node unfit. A move ends the session

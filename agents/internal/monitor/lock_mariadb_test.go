@@ -14,8 +14,8 @@ import (
 
 	"holdfast/agents/internal/disk"
 	"holdfast/agents/internal/process"
-	"holdfast/internal/fitness"
-	"holdfast/internal/mariadb"
+	"holdfast/internal/rules/fitness"
+	"holdfast/internal/system/mariadb"
 	"holdfast/tests/mariadbtest"
 )
 

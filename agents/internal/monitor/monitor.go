@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"holdfast/agents/internal/process"
-	"holdfast/internal/fitness"
-	"holdfast/internal/mariadb"
+	"holdfast/internal/rules/fitness"
+	"holdfast/internal/system/mariadb"
 )
 
 // AnswerTimeout is the limit for one answer of the server; a healthy server needs a small part of it. The server is

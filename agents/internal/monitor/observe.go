@@ -5,8 +5,8 @@ import (
 	"strconv"
 	"time"
 
-	"holdfast/internal/fitness"
-	"holdfast/internal/mariadb"
+	"holdfast/internal/rules/fitness"
+	"holdfast/internal/system/mariadb"
 )
 
 const (

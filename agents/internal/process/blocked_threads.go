@@ -5,7 +5,7 @@ import (
 	"path/filepath"
 	"strconv"
 
-	"holdfast/internal/proc"
+	"holdfast/internal/base/proc"
 )
 
 // BlockedThreads are the threads of a process that wait for a disk, by their IDs. The value is the

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"holdfast/internal/proc"
+	"holdfast/internal/base/proc"
 )
 
 // MariaDB 10.11 sometimes hangs at its end: it has left the cluster (the last message is "dtor

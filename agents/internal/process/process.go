@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"strings"
 
-	"holdfast/internal/proc"
+	"holdfast/internal/base/proc"
 )
 
 // IsServerAlive reports whether the process exists and is a MariaDB server; the kernel may have

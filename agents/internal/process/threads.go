@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strconv"
 
-	"holdfast/internal/proc"
+	"holdfast/internal/base/proc"
 )
 
 // Spent is what some threads of a process have done since their start.

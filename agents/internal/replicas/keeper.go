@@ -7,10 +7,10 @@ import (
 	"math"
 	"path/filepath"
 
-	"holdfast/internal/binlog"
-	"holdfast/internal/gtid"
-	"holdfast/internal/mariadb/keyfile"
-	"holdfast/internal/sqltext"
+	"holdfast/internal/base/sqltext"
+	"holdfast/internal/rules/gtid"
+	"holdfast/internal/system/binlog"
+	"holdfast/internal/system/mariadb/keyfile"
 )
 
 // Keeper compares the logs of the server with those of the holder, and repairs them. Its zero value is ready.

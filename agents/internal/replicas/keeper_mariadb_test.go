@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"holdfast/internal/gtid"
+	"holdfast/internal/rules/gtid"
 	"holdfast/tests/mariadbtest"
 )
 

@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"time"
 
-	"holdfast/internal/gtid"
+	"holdfast/internal/rules/gtid"
 )
 
 // Admit prepares the logs for the replicas of the last holder. Call it before the node gets the floating IP. For a server that

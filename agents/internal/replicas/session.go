@@ -1,5 +1,5 @@
 // Package replicas keeps the binary logs of this node's server safe for a replica that follows the floating IP. It writes
-// nothing in a cluster without replicas. internal/gtid/DESIGN.md has the argument.
+// nothing in a cluster without replicas. internal/rules/gtid/DESIGN.md has the argument.
 package replicas
 
 import (
@@ -9,8 +9,8 @@ import (
 	"fmt"
 	"strconv"
 
-	"holdfast/internal/gtid"
-	"holdfast/internal/mariadb"
+	"holdfast/internal/rules/gtid"
+	"holdfast/internal/system/mariadb"
 )
 
 // session is a connection to a server in the primary component, with what it has read of that server.

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"holdfast/agents/internal/floating"
-	"holdfast/internal/nodestate"
+	"holdfast/internal/rules/nodestate"
 )
 
 // model is a cluster with one floating IP: Galera's views, the service of each node, and a Pacemaker whose messages

@@ -3,7 +3,7 @@ package decide
 import (
 	"slices"
 
-	"holdfast/internal/nodestate"
+	"holdfast/internal/rules/nodestate"
 )
 
 // Address is the state of a floating IP on this node.

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"holdfast/internal/nodestate"
+	"holdfast/internal/rules/nodestate"
 )
 
 // play runs the steps of a scenario, separated by semicolons. "= db2*" requires that exactly these nodes have the

@@ -1,5 +1,5 @@
 // Package links tests the links of a node to its peers, and lets Corosync and Galera send small packets while large ones get lost.
-// internal/link/DESIGN.md explains why, and that package decides.
+// internal/rules/link/DESIGN.md explains why, and that package decides.
 package links
 
 import (
@@ -18,8 +18,8 @@ import (
 	"holdfast/agents/internal/address"
 	"holdfast/agents/internal/badlink"
 	"holdfast/agents/internal/servicelog"
-	"holdfast/internal/link"
-	"holdfast/internal/ping"
+	"holdfast/internal/rules/link"
+	"holdfast/internal/system/ping"
 )
 
 const (

@@ -15,8 +15,8 @@ import (
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
 
-	"holdfast/internal/link"
-	"holdfast/internal/program"
+	"holdfast/internal/base/program"
+	"holdfast/internal/rules/link"
 )
 
 // sizePackets lets Corosync and Galera send small packets while large ones get lost.

@@ -8,8 +8,8 @@ import (
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
 
-	"holdfast/internal/link"
-	"holdfast/internal/ping"
+	"holdfast/internal/rules/link"
+	"holdfast/internal/system/ping"
 )
 
 func TestShrinkPackets(t *testing.T) {

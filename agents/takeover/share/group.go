@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"holdfast/agents/internal/clients"
-	"holdfast/internal/corosync"
+	"holdfast/internal/system/corosync"
 )
 
 // The first byte of a message in the group. Nodes of different releases exchange them, so a node ignores other values.

@@ -17,7 +17,7 @@ import (
 	"github.com/vishvananda/netns"
 
 	"holdfast/agents/internal/clients"
-	"holdfast/internal/corosync"
+	"holdfast/internal/system/corosync"
 )
 
 // testGroup delivers each event to all members, in one order. The lab tests use Corosync.

@@ -6,7 +6,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"holdfast/internal/atomicfile"
+	"holdfast/internal/base/atomicfile"
 )
 
 // WriteJSON writes results to a file, and creates its directory.

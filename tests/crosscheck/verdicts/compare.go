@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"holdfast/chaos/result"
-	"holdfast/internal/verdict"
+	"holdfast/internal/rules/verdict"
 )
 
 const (

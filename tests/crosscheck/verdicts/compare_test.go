@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"holdfast/chaos/result"
-	"holdfast/internal/verdict"
+	"holdfast/internal/rules/verdict"
 	"holdfast/tests/crosscheck/verdicts"
 )
 

@@ -12,7 +12,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"holdfast/internal/verdict"
+	"holdfast/internal/rules/verdict"
 	"holdfast/tests/lab"
 )
 

@@ -26,8 +26,8 @@ import (
 
 	_ "github.com/go-sql-driver/mysql"
 
-	"holdfast/internal/commitmark"
-	"holdfast/internal/movesignal"
+	"holdfast/internal/rules/commitmark"
+	"holdfast/internal/rules/movesignal"
 	"holdfast/tests/executable"
 )
 

@@ -10,9 +10,9 @@ import (
 	"holdfast/agents/galera/phase"
 	"holdfast/agents/galera/service"
 	"holdfast/agents/internal/address"
-	"holdfast/internal/bootstrap"
-	"holdfast/internal/nodestate"
-	"holdfast/internal/wsrep"
+	"holdfast/internal/rules/bootstrap"
+	"holdfast/internal/rules/nodestate"
+	"holdfast/internal/rules/wsrep"
 )
 
 // The cached view of data without a usable view, and while a run of the server reads it.

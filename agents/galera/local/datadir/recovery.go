@@ -11,7 +11,7 @@ import (
 	"holdfast/agents/galera/phase"
 	"holdfast/agents/galera/serverlog"
 	"holdfast/agents/galera/service"
-	"holdfast/internal/wsrep"
+	"holdfast/internal/rules/wsrep"
 	"holdfast/ocf"
 )
 

@@ -1,5 +1,5 @@
 // Package datadir reads from the data of a stopped server what an election or a join needs: the position, and the last
-// primary view. internal/bootstrap/DESIGN.md explains what a node reports.
+// primary view. internal/rules/bootstrap/DESIGN.md explains what a node reports.
 package datadir
 
 import (
@@ -11,10 +11,10 @@ import (
 	"holdfast/agents/galera/local/resource"
 	"holdfast/agents/galera/local/system"
 	"holdfast/agents/galera/phase"
-	"holdfast/internal/bootstrap"
-	"holdfast/internal/mariadb"
-	"holdfast/internal/nodestate"
-	"holdfast/internal/wsrep"
+	"holdfast/internal/rules/bootstrap"
+	"holdfast/internal/rules/nodestate"
+	"holdfast/internal/rules/wsrep"
+	"holdfast/internal/system/mariadb"
 )
 
 // Report is the report of this node, with what only this node needs.

@@ -1,5 +1,5 @@
 // Package health shows Pacemaker and operators how well this node serves clients: in the attributes of the node, in
-// "pcs status", and in the journal. The package monitor observes the server, and internal/fitness judges it.
+// "pcs status", and in the journal. The package monitor observes the server, and internal/rules/fitness judges it.
 package health
 
 import (
@@ -12,9 +12,9 @@ import (
 	"holdfast/agents/galera/phase"
 	"holdfast/agents/galera/serverlog"
 	"holdfast/agents/internal/monitor"
-	"holdfast/internal/fitness"
-	"holdfast/internal/mariadb"
-	"holdfast/internal/nodestate"
+	"holdfast/internal/rules/fitness"
+	"holdfast/internal/rules/nodestate"
+	"holdfast/internal/system/mariadb"
 )
 
 // StoppingReason is the health of a server that an administrator stops with systemctl, or apt during an upgrade of the

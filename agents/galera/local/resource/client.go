@@ -12,9 +12,9 @@ import (
 
 	"holdfast/agents/galera/local/system"
 	"holdfast/agents/internal/address"
-	"holdfast/internal/bootstrap"
-	"holdfast/internal/nodestate"
-	"holdfast/internal/pacemaker"
+	"holdfast/internal/rules/bootstrap"
+	"holdfast/internal/rules/nodestate"
+	"holdfast/internal/system/pacemaker"
 )
 
 // Client is the connection of one action to Pacemaker.

@@ -7,12 +7,12 @@ import (
 	"slices"
 	"strings"
 
-	"holdfast/internal/bootstrap"
-	"holdfast/internal/nodestate"
-	"holdfast/internal/pacemaker"
+	"holdfast/internal/rules/bootstrap"
+	"holdfast/internal/rules/nodestate"
+	"holdfast/internal/system/pacemaker"
 )
 
-// Records are the permanent attributes of all nodes. internal/bootstrap/DESIGN.md explains what depends on them.
+// Records are the permanent attributes of all nodes. internal/rules/bootstrap/DESIGN.md explains what depends on them.
 type Records struct {
 	Own       nodestate.Of // the resource on this node
 	Permanent pacemaker.Attributes

@@ -4,10 +4,10 @@ import (
 	"fmt"
 	"slices"
 
-	"holdfast/internal/bootstrap"
-	"holdfast/internal/fitness"
-	"holdfast/internal/nodestate"
-	"holdfast/internal/pacemaker"
+	"holdfast/internal/rules/bootstrap"
+	"holdfast/internal/rules/fitness"
+	"holdfast/internal/rules/nodestate"
+	"holdfast/internal/system/pacemaker"
 )
 
 // Status is the status of the cluster, as one node of the resource sees it.

@@ -3,8 +3,8 @@ package resource
 import (
 	"testing"
 
-	"holdfast/internal/nodestate"
-	"holdfast/internal/pacemaker"
+	"holdfast/internal/rules/nodestate"
+	"holdfast/internal/system/pacemaker"
 )
 
 func TestIsFailoverPending(t *testing.T) {

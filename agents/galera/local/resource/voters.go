@@ -4,8 +4,8 @@ import (
 	"math"
 	"slices"
 
-	"holdfast/internal/fitness"
-	"holdfast/internal/nodestate"
+	"holdfast/internal/rules/fitness"
+	"holdfast/internal/rules/nodestate"
 )
 
 // Voters returns this node, and the other nodes that should have a vote in Galera, or may still have one.

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"holdfast/agents/internal/monitor"
-	"holdfast/internal/mariadb"
+	"holdfast/internal/system/mariadb"
 	"holdfast/ocf"
 )
 

@@ -12,12 +12,12 @@ import (
 	"holdfast/agents/internal/arbitrator"
 	"holdfast/agents/internal/monitor"
 	"holdfast/agents/internal/process"
-	"holdfast/internal/bootstrap"
-	"holdfast/internal/fitness"
-	"holdfast/internal/mariadb"
-	"holdfast/internal/pacemaker"
-	"holdfast/internal/ports"
-	"holdfast/internal/wsrep"
+	"holdfast/internal/rules/bootstrap"
+	"holdfast/internal/rules/fitness"
+	"holdfast/internal/rules/wsrep"
+	"holdfast/internal/system/mariadb"
+	"holdfast/internal/system/pacemaker"
+	"holdfast/internal/system/ports"
 )
 
 // Deps are the systems that the agent uses.

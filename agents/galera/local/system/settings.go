@@ -13,10 +13,10 @@ import (
 	"holdfast/agents/galera/service"
 	"holdfast/agents/internal/address"
 	"holdfast/agents/internal/monitor"
-	"holdfast/internal/fitness"
-	"holdfast/internal/mariadb"
-	"holdfast/internal/mariadb/options"
-	"holdfast/internal/wsrep"
+	"holdfast/internal/rules/fitness"
+	"holdfast/internal/rules/wsrep"
+	"holdfast/internal/system/mariadb"
+	"holdfast/internal/system/mariadb/options"
 	"holdfast/ocf"
 )
 

@@ -4,8 +4,8 @@ import (
 	"strings"
 	"testing"
 
-	"holdfast/internal/mariadb"
-	"holdfast/internal/wsrep"
+	"holdfast/internal/rules/wsrep"
+	"holdfast/internal/system/mariadb"
 )
 
 // A parameter that the operator set must agree with the server's configuration. All others take

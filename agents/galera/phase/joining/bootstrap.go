@@ -9,13 +9,13 @@ import (
 	"holdfast/agents/galera/local"
 	"holdfast/agents/galera/local/datadir"
 	"holdfast/agents/galera/service"
-	"holdfast/internal/bootstrap"
-	"holdfast/internal/pacemaker"
-	"holdfast/internal/wsrep"
+	"holdfast/internal/rules/bootstrap"
+	"holdfast/internal/rules/wsrep"
+	"holdfast/internal/system/pacemaker"
 )
 
 // Bootstrap starts the server as the first member of the cluster, and completes the promotion. deletions are the changes
-// that delete the result of the election and the operator's choice, which count once. internal/bootstrap/DESIGN.md shows what
+// that delete the result of the election and the operator's choice, which count once. internal/rules/bootstrap/DESIGN.md shows what
 // happens if everything ends after any of these steps.
 func Bootstrap(ctx context.Context, n *local.Node, own datadir.Report, plan bootstrap.Plan, deletions []pacemaker.Change) error {
 	// Write the records before the server starts. If this node is lost later, the other nodes must

@@ -9,8 +9,8 @@ import (
 
 	"holdfast/agents/galera/files"
 	"holdfast/agents/galera/phase"
-	"holdfast/internal/fitness"
-	"holdfast/internal/mariadb"
+	"holdfast/internal/rules/fitness"
+	"holdfast/internal/system/mariadb"
 )
 
 // stage is how far a joining server is.

@@ -30,9 +30,9 @@ import (
 	"holdfast/agents/galera/phase"
 	"holdfast/agents/galera/service"
 	"holdfast/agents/internal/monitor"
-	"holdfast/internal/fitness"
-	"holdfast/internal/mariadb"
-	"holdfast/internal/nodestate"
+	"holdfast/internal/rules/fitness"
+	"holdfast/internal/rules/nodestate"
+	"holdfast/internal/system/mariadb"
 )
 
 // How long an action waits for a join, if Pacemaker has no other work.

@@ -11,8 +11,8 @@ import (
 	"holdfast/agents/galera/phase"
 	"holdfast/agents/galera/service"
 	"holdfast/agents/internal/monitor"
-	"holdfast/internal/fitness"
-	"holdfast/internal/mariadb"
+	"holdfast/internal/rules/fitness"
+	"holdfast/internal/system/mariadb"
 	"holdfast/ocf"
 )
 

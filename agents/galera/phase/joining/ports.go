@@ -8,7 +8,7 @@ import (
 
 	"holdfast/agents/galera/local"
 	"holdfast/agents/galera/phase"
-	"holdfast/internal/nodestate"
+	"holdfast/internal/rules/nodestate"
 )
 
 // errClosedPort ends the wait of an action. The server may continue to run.

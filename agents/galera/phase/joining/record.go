@@ -11,10 +11,10 @@ import (
 	"holdfast/agents/galera/local/system"
 	"holdfast/agents/galera/phase"
 	"holdfast/agents/galera/service"
-	"holdfast/internal/bootstrap"
-	"holdfast/internal/fitness"
-	"holdfast/internal/mariadb"
-	"holdfast/internal/pacemaker"
+	"holdfast/internal/rules/bootstrap"
+	"holdfast/internal/rules/fitness"
+	"holdfast/internal/system/mariadb"
+	"holdfast/internal/system/pacemaker"
 )
 
 // recordJoin records in the CIB that this node starts to join the cluster of peer. From now on, an

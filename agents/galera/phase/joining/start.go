@@ -10,10 +10,10 @@ import (
 	"holdfast/agents/galera/local/datadir"
 	"holdfast/agents/galera/local/system"
 	"holdfast/agents/galera/service"
-	"holdfast/internal/bootstrap"
-	"holdfast/internal/fitness"
-	"holdfast/internal/mariadb"
-	"holdfast/internal/nodestate"
+	"holdfast/internal/rules/bootstrap"
+	"holdfast/internal/rules/fitness"
+	"holdfast/internal/rules/nodestate"
+	"holdfast/internal/system/mariadb"
 	"holdfast/ocf"
 )
 

@@ -9,9 +9,9 @@ import (
 	"holdfast/agents/galera/local/resource"
 	"holdfast/agents/galera/local/system"
 	"holdfast/agents/galera/phase"
-	"holdfast/internal/bootstrap"
-	"holdfast/internal/mariadb"
-	"holdfast/internal/nodestate"
+	"holdfast/internal/rules/bootstrap"
+	"holdfast/internal/rules/nodestate"
+	"holdfast/internal/system/mariadb"
 )
 
 // adoptRunningServer takes over a server that is a member although this agent did not promote it:

@@ -6,8 +6,8 @@ import (
 	"holdfast/agents/galera/local/resource"
 	"holdfast/agents/galera/phase"
 	"holdfast/agents/internal/address"
-	"holdfast/internal/mariadb"
-	"holdfast/internal/wsrep"
+	"holdfast/internal/rules/wsrep"
+	"holdfast/internal/system/mariadb"
 	"holdfast/ocf"
 )
 

@@ -8,8 +8,8 @@ import (
 
 	"holdfast/agents/galera/local"
 	"holdfast/agents/galera/local/system"
-	"holdfast/internal/fitness"
-	"holdfast/internal/mariadb"
+	"holdfast/internal/rules/fitness"
+	"holdfast/internal/system/mariadb"
 	"holdfast/ocf"
 )
 

@@ -8,7 +8,7 @@ import (
 	"holdfast/agents/galera/local"
 	"holdfast/agents/galera/local/system"
 	"holdfast/agents/galera/phase"
-	"holdfast/internal/nodestate"
+	"holdfast/internal/rules/nodestate"
 	"holdfast/ocf"
 )
 

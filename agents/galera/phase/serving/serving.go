@@ -2,7 +2,7 @@
 // if the server has ended, is frozen or does not return to the primary component, or if the package fitness finds that a
 // restart is the last remedy. The monitor also finds servers that the agent has not started.
 //
-// internal/fitness/DESIGN.md explains the reactions, and why going on without a slow node loses no write.
+// internal/rules/fitness/DESIGN.md explains the reactions, and why going on without a slow node loses no write.
 package serving
 
 import (
@@ -17,9 +17,9 @@ import (
 	"holdfast/agents/galera/serverlog"
 	"holdfast/agents/galera/service"
 	"holdfast/agents/internal/monitor"
-	"holdfast/internal/fitness"
-	"holdfast/internal/mariadb"
-	"holdfast/internal/nodestate"
+	"holdfast/internal/rules/fitness"
+	"holdfast/internal/rules/nodestate"
+	"holdfast/internal/system/mariadb"
 	"holdfast/ocf"
 )
 

@@ -6,7 +6,7 @@ import (
 	"holdfast/agents/galera/local"
 	"holdfast/agents/galera/phase"
 	"holdfast/agents/galera/service"
-	"holdfast/internal/fitness"
+	"holdfast/internal/rules/fitness"
 )
 
 // killReserve is the part of the stop timeout that is reserved for killing the server.

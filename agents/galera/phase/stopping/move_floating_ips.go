@@ -9,7 +9,7 @@ import (
 	"holdfast/agents/galera/local"
 	"holdfast/agents/galera/local/health"
 	"holdfast/agents/galera/local/resource"
-	"holdfast/internal/fitness"
+	"holdfast/internal/rules/fitness"
 )
 
 const (

@@ -13,7 +13,7 @@ import (
 	"holdfast/agents/galera/local/system"
 	"holdfast/agents/galera/phase"
 	"holdfast/agents/galera/service"
-	"holdfast/internal/mariadb"
+	"holdfast/internal/system/mariadb"
 )
 
 // stopServer stops the server, and returns when no client can commit there. If the process still runs then, it saves this

@@ -10,7 +10,7 @@ import (
 	"holdfast/agents/galera/local"
 	"holdfast/agents/galera/local/system"
 	"holdfast/agents/galera/phase"
-	"holdfast/internal/mariadb"
+	"holdfast/internal/system/mariadb"
 	"holdfast/ocf"
 )
 

@@ -8,9 +8,9 @@ import (
 	"holdfast/agents/galera/local"
 	"holdfast/agents/galera/local/datadir"
 	"holdfast/agents/galera/local/resource"
-	"holdfast/internal/bootstrap"
-	"holdfast/internal/nodestate"
-	"holdfast/internal/pacemaker"
+	"holdfast/internal/rules/bootstrap"
+	"holdfast/internal/rules/nodestate"
+	"holdfast/internal/system/pacemaker"
 )
 
 // observation is what one check has found. The decisions of this package use nothing else.

@@ -7,9 +7,9 @@ import (
 
 	"holdfast/agents/galera/local/datadir"
 	"holdfast/agents/galera/local/resource"
-	"holdfast/internal/bootstrap"
-	"holdfast/internal/nodestate"
-	"holdfast/internal/pacemaker"
+	"holdfast/internal/rules/bootstrap"
+	"holdfast/internal/rules/nodestate"
+	"holdfast/internal/system/pacemaker"
 )
 
 // result is what an election or the choice of an operator leads to.

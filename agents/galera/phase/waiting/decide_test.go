@@ -6,10 +6,10 @@ import (
 
 	"holdfast/agents/galera/local/datadir"
 	"holdfast/agents/galera/local/resource"
-	"holdfast/internal/bootstrap"
-	"holdfast/internal/nodestate"
-	"holdfast/internal/pacemaker"
-	"holdfast/internal/wsrep"
+	"holdfast/internal/rules/bootstrap"
+	"holdfast/internal/rules/nodestate"
+	"holdfast/internal/rules/wsrep"
+	"holdfast/internal/system/pacemaker"
 )
 
 func TestDecide(t *testing.T) {

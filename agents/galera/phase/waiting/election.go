@@ -10,9 +10,9 @@ import (
 	"holdfast/agents/galera/local/datadir"
 	"holdfast/agents/galera/local/resource"
 	"holdfast/agents/galera/phase"
-	"holdfast/internal/bootstrap"
-	"holdfast/internal/nodestate"
-	"holdfast/internal/pacemaker"
+	"holdfast/internal/rules/bootstrap"
+	"holdfast/internal/rules/nodestate"
+	"holdfast/internal/system/pacemaker"
 )
 
 // holdElection decides which node bootstraps the cluster, and sets the promotion score of that node. The choice of an

@@ -11,8 +11,8 @@ import (
 	"holdfast/agents/galera/local/system"
 	"holdfast/agents/galera/phase"
 	"holdfast/agents/internal/address"
-	"holdfast/internal/bootstrap"
-	"holdfast/internal/nodestate"
+	"holdfast/internal/rules/bootstrap"
+	"holdfast/internal/rules/nodestate"
 )
 
 // observe prepares this node, and reads its data and the CIB. With an error, the result has only what concerns this node.

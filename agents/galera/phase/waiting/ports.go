@@ -7,9 +7,9 @@ import (
 	"strings"
 
 	"holdfast/agents/galera/local"
-	"holdfast/internal/mariadb"
-	"holdfast/internal/nodestate"
-	"holdfast/internal/ports"
+	"holdfast/internal/rules/nodestate"
+	"holdfast/internal/system/mariadb"
+	"holdfast/internal/system/ports"
 )
 
 // admitJoin returns next, a Join, unless the ports between this node and the members forbid it; then it returns Wait. A

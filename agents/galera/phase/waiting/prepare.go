@@ -7,8 +7,8 @@ import (
 
 	"holdfast/agents/galera/local"
 	"holdfast/agents/galera/local/resource"
-	"holdfast/internal/bootstrap"
-	"holdfast/internal/nodestate"
+	"holdfast/internal/rules/bootstrap"
+	"holdfast/internal/rules/nodestate"
 	"holdfast/ocf"
 )
 

@@ -11,9 +11,9 @@ import (
 	"holdfast/agents/galera/local/system"
 	"holdfast/agents/galera/phase"
 	"holdfast/agents/internal/arbitrator"
-	"holdfast/internal/bootstrap"
-	"holdfast/internal/nodestate"
-	"holdfast/internal/pacemaker"
+	"holdfast/internal/rules/bootstrap"
+	"holdfast/internal/rules/nodestate"
+	"holdfast/internal/system/pacemaker"
 	"holdfast/ocf"
 )
 

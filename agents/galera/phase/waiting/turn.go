@@ -8,7 +8,7 @@ import (
 	"holdfast/agents/galera/local"
 	"holdfast/agents/galera/local/datadir"
 	"holdfast/agents/galera/local/resource"
-	"holdfast/internal/nodestate"
+	"holdfast/internal/rules/nodestate"
 )
 
 // dependentsStartTime is how long the resources that depend on a promoted peer, like the floating

@@ -3,7 +3,7 @@
 // each monitor tries again. It does not fail for a problem that an operator can solve.
 //
 // This package never starts a server. Each function observes the node, lets a pure function decide, carries the decision
-// out, and returns what comes [Next]. internal/bootstrap/DESIGN.md explains why the election loses no write.
+// out, and returns what comes [Next]. internal/rules/bootstrap/DESIGN.md explains why the election loses no write.
 package waiting
 
 import (
@@ -16,10 +16,10 @@ import (
 	"holdfast/agents/galera/local/resource"
 	"holdfast/agents/galera/local/system"
 	"holdfast/agents/galera/phase"
-	"holdfast/internal/bootstrap"
-	"holdfast/internal/mariadb"
-	"holdfast/internal/nodestate"
-	"holdfast/internal/pacemaker"
+	"holdfast/internal/rules/bootstrap"
+	"holdfast/internal/rules/nodestate"
+	"holdfast/internal/system/mariadb"
+	"holdfast/internal/system/pacemaker"
 )
 
 // Step is what a waiting node does next.

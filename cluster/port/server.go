@@ -1,0 +1,114 @@
+package port
+
+import (
+	"context"
+	"errors"
+	"strconv"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"holdfast/internal/rules/writerport"
+	"holdfast/internal/system/mariadb"
+	"holdfast/internal/system/mariadb/options"
+)
+
+const (
+	reportInterval = time.Second
+	// refusalPause keeps a refused login from filling the log of the server.
+	refusalPause = 10 * time.Second
+	// The weight is that of Galera's present view, but an operator can raise it. The size changes only after the running DDL.
+	weightQuery  = "SHOW GLOBAL STATUS WHERE Variable_name IN ('wsrep_cluster_weight', 'wsrep_cluster_size')"
+	optionsQuery = "SELECT 'options', @@GLOBAL.wsrep_provider_options"
+)
+
+// serverReport is what the server has reported in its last primary view.
+type serverReport struct {
+	writerport.Group
+	port     uint16    // of Galera
+	provenAt time.Time // when the last successful causal read began
+}
+
+// serverWatch reads the server for the guard, which must never wait for it.
+type serverWatch struct {
+	socket string
+	wake   chan struct{}
+	last   atomic.Pointer[serverReport] // nil before the first answer
+}
+
+func (s *serverWatch) requestProof() {
+	select {
+	case s.wake <- struct{}{}:
+	default:
+	}
+}
+
+// run has no timeout: a new session for each attempt would pile up in a server that hangs.
+func (s *serverWatch) run(ctx context.Context) {
+	for ctx.Err() == nil {
+		pause := reportInterval / 10
+		if err := s.readWhileOpen(ctx); mariadb.IsDenied(err) {
+			pause = refusalPause
+		} else if mariadb.Number(err) != 0 {
+			pause = reportInterval
+		}
+		select {
+		case <-ctx.Done():
+		case <-time.After(pause):
+		}
+	}
+}
+
+func (s *serverWatch) readWhileOpen(ctx context.Context) error {
+	login, err := mariadb.OwnerLogin(s.socket)
+	if err != nil {
+		return err
+	}
+	conn, err := login.Connect(ctx)
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	err = conn.Exec(ctx, "SET SESSION wsrep_sync_wait=0, wsrep_dirty_reads=OFF, autocommit=1, max_statement_time=0")
+	for needsProof := false; err == nil || mariadb.Number(err) != 0; {
+		err = s.read(ctx, conn, needsProof)
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-s.wake:
+			needsProof = true
+		case <-time.After(reportInterval):
+			needsProof = false
+		}
+	}
+	return err
+}
+
+// read takes the first report as a proof, since the agent has just admitted the clients.
+func (s *serverWatch) read(ctx context.Context, conn *mariadb.Conn, needsProof bool) error {
+	next := serverReport{provenAt: time.Now()}
+	if needsProof {
+		if _, err := conn.Query(ctx, "SET STATEMENT wsrep_sync_wait=1 FOR SELECT 1"); err != nil {
+			return err
+		}
+	} else if last := s.last.Load(); last != nil {
+		next.provenAt = last.provenAt
+	}
+	values, err := conn.Values(ctx, weightQuery, optionsQuery)
+	if err != nil {
+		return err
+	}
+	weight, weightErr := strconv.Atoi(values["wsrep_cluster_weight"])
+	size, sizeErr := strconv.Atoi(values["wsrep_cluster_size"])
+	members := min(weight, size)
+	timers, timersErr := options.ParseTimers(values["options"])
+	address := options.ParseProvider(values["options"]).Get("gmcast.listen_addr")
+	port, portErr := strconv.ParseUint(address[strings.LastIndex(address, ":")+1:], 10, 16)
+	if values["options"] == "" { // in maintenance mode, an operator can run the server without Galera
+		s.last.Store(nil)
+	} else if errors.Join(weightErr, sizeErr, timersErr, portErr) == nil && members > 0 { // it is in the primary component
+		next.Group, next.port = writerport.Group{Members: members, Keepalive: timers.Keepalive}, uint16(port)
+		s.last.Store(&next)
+	}
+	return nil
+}
