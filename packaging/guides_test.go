@@ -46,7 +46,8 @@ func TestTroubleshootingQuotesTheAgents(t *testing.T) {
 // TestGuidesQuoteTheScript checks that holdfast-cluster contains each message in the tables of other guides.
 func TestGuidesQuoteTheScript(t *testing.T) {
 	t.Parallel()
-	texts := messageTexts(stringLiterals(t, "../cluster"))
+	literals := stringLiterals(t, "../cluster")
+	texts := messageTexts(literals)
 	messages := 0
 	for _, name := range []string{"../docs/nodes.md", "../docs/upgrades.md"} {
 		guide, err := os.ReadFile(name)
