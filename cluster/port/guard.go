@@ -3,7 +3,6 @@ package port
 import (
 	"cmp"
 	"context"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
@@ -14,48 +13,50 @@ import (
 	"time"
 
 	"github.com/google/nftables"
+	"golang.org/x/sys/unix"
 
 	"holdfast/internal/rules/writerport"
 	"holdfast/internal/system/sockdiag"
 )
 
-// holdTime ends a hold if the service hangs or is killed, because the clients must not depend on it.
-const holdTime = time.Second
+// Guarded is the server at the floating IP. The zero value is none.
+type Guarded struct {
+	Address netip.AddrPort
+	Socket  string
+}
 
-// Guard makes the clients of the writer port wait while this node has the floating IP, and a successor may serve. Without that, they
-// would read old data until the server notices that it is cut off.
+// Guard makes the clients wait while this node has the floating IP, and a successor may serve. Without that, they would read old
+// data until the server notices that it is cut off.
 type Guard struct {
 	Log io.Writer
 
-	guarded Wanted
+	guarded Guarded
+	table   table  // belongs to run while that runs
 	stop    func() // nil unless the guard runs
 }
 
-// Update starts or stops the guard.
-func (g *Guard) Update(ctx context.Context, w Wanted) {
-	if !w.Port.IsOpen() || !hasAddress(w.Port.Target) {
-		w = Wanted{}
+// Update starts or stops the guard. A guard that is stopped leaves nothing in the kernel.
+func (g *Guard) Update(ctx context.Context, server Guarded) error {
+	if !server.Address.IsValid() || !hasAddress(server.Address.Addr()) {
+		server = Guarded{}
 	}
-	if w == g.guarded {
-		return
+	if g.stop != nil && server != g.guarded {
+		g.stop()
+		g.stop = nil
 	}
-	g.Stop()
-	if w.Port.IsOpen() {
+	g.guarded = server
+	if server == (Guarded{}) {
+		return g.table.apply(ctx, writerport.HoldTable, writerport.Hold{}.Rules())
+	}
+	if g.stop == nil {
 		ctx, cancel := context.WithCancel(ctx)
 		var running sync.WaitGroup
-		server := &serverWatch{socket: w.Socket, wake: make(chan struct{}, 1)}
-		go server.run(ctx) // it can hang with the server
-		running.Go(func() { g.run(ctx, w.Port, server) })
-		g.guarded, g.stop = w, func() { cancel(); running.Wait() }
+		watch := &serverWatch{socket: server.Socket, log: g.Log, wake: make(chan struct{}, 1), first: make(chan struct{})}
+		go watch.run(ctx) // it can hang with the server
+		running.Go(func() { g.run(ctx, server.Address, watch) })
+		g.stop = func() { cancel(); running.Wait() }
 	}
-}
-
-// Stop ends the guard.
-func (g *Guard) Stop() {
-	if g.stop != nil {
-		g.stop()
-	}
-	g.guarded, g.stop = Wanted{}, nil
+	return nil
 }
 
 // hasAddress is true after an error, because a guard too many does no harm.
@@ -67,59 +68,64 @@ func hasAddress(ip netip.Addr) bool {
 	})
 }
 
-func (g *Guard) run(ctx context.Context, p writerport.Port, server *serverWatch) {
+func (g *Guard) run(ctx context.Context, address netip.AddrPort, server *serverWatch) {
+	select {
+	case <-ctx.Done():
+		return
+	case <-server.first:
+	}
 	var contact writerport.Contact
-	var heldSince time.Time // zero without a hold
+	var until, heldSince time.Time // the second is zero without a hold
 	var lastProblem string
 	for pause := time.Duration(0); ; {
 		select {
 		case <-ctx.Done():
-			if !heldSince.IsZero() && !hasAddress(p.Target) { // if only the service ends, the hold lasts until the next one runs
-				_ = hold(p, false) // it also ends by itself
-				g.logHold(heldSince)
-			}
+			g.logHold(heldSince)
 			return
 		case <-time.After(pause):
 		}
-		report := server.last.Load()
-		if pause = 10 * time.Millisecond; report == nil {
-			continue
+		report, now := server.last.Load(), time.Now()
+		if !now.Before(until) { // the kernel may have begun a hold, even if the contact is back by now
+			heldSince = cmp.Or(heldSince, now)
 		}
-		contact.NoteProof(report.provenAt)
-		now := time.Now()
-		links, err := listLinks(ctx, report.port)
-		if err == nil {
-			contact.NoteLinks(links, report.Group, now)
-		} else if errors.Is(err, sockdiag.ErrUnsupported) { // that must not stop all clients
-			contact.NoteProof(now)
+		err := noteContact(ctx, &contact, report, now)
+		until = contact.Until(report.Group)
+		rules := writerport.Hold{Server: address, GaleraPort: report.port, Group: report.Group}
+		isHeld := rules.IsNeeded() && !now.Before(until)
+		err = errors.Join(err, g.table.apply(ctx, writerport.HoldTable, rules.Rules()))
+		if rules.IsNeeded() && !heldSince.IsZero() {
+			err = errors.Join(err, hold(isHeld))
 		}
-		until := contact.Until(report.Group)
-		pause = min(writerport.LongestSilence(report.Keepalive)/3, holdTime/2)
-		switch {
-		case !now.Before(until):
-			heldSince, err = cmp.Or(heldSince, now), errors.Join(err, hold(p, true))
+		if pause = min(writerport.LongestSilence(report.Keepalive)/3, writerport.HoldTime/2); isHeld {
 			server.requestProof()
-		case !heldSince.IsZero():
-			err = errors.Join(err, hold(p, false))
-			if now.Sub(heldSince) > holdTime/2 { // a busy server has many short ones
-				go g.logHold(heldSince) // the journal may wait for a disk
-			}
-			heldSince = time.Time{}
-			fallthrough
-		default:
-			pause = min(pause, time.Until(until))
+		} else {
+			g.logHold(heldSince)
+			heldSince, pause = time.Time{}, min(pause, time.Until(until))
 		}
 		if err != nil && err.Error() != lastProblem && ctx.Err() == nil {
 			lastProblem = err.Error()
-			fmt.Fprintf(g.Log, "could not protect the clients of the writer port from old reads: %v\n", err)
+			fmt.Fprintf(g.Log, "could not protect the clients of the floating IP from old reads: %v\n", err)
 		}
 	}
 }
 
+// logHold leaves out short holds, of which a busy server has many. It does not wait, because the journal may wait for a disk.
 func (g *Guard) logHold(since time.Time) {
-	fmt.Fprintf(g.Log, "the clients of the writer port have waited for %.1f s, "+
-		"because the peers did not acknowledge the data of the server\n",
-		time.Since(since).Seconds())
+	if held := time.Since(since); !since.IsZero() && held > writerport.HoldTime/2 {
+		go fmt.Fprintf(g.Log, "the clients of the floating IP have waited for %.1f s, "+
+			"because the peers did not acknowledge the data of the server\n", held.Seconds())
+	}
+}
+
+func noteContact(ctx context.Context, contact *writerport.Contact, report *serverReport, now time.Time) error {
+	contact.NoteProof(report.provenAt)
+	links, err := listLinks(ctx, report.port)
+	if err == nil {
+		contact.NoteLinks(links, report.Group, now)
+	} else if errors.Is(err, sockdiag.ErrUnsupported) { // that must not stop all clients
+		contact.NoteProof(now)
+	}
+	return err
 }
 
 func listLinks(ctx context.Context, galeraPort uint16) ([]writerport.Link, error) {
@@ -137,15 +143,14 @@ func listLinks(ctx context.Context, galeraPort uint16) ([]writerport.Link, error
 }
 
 // hold begins, renews or ends a hold. It does not run nft, whose start takes tens of milliseconds.
-func hold(p writerport.Port, isHeld bool) error {
+func hold(isHeld bool) error {
 	set := &nftables.Set{
-		Table: &nftables.Table{Family: nftables.TableFamilyINet, Name: writerport.Table}, Name: writerport.HeldSet, HasTimeout: true,
+		Table: &nftables.Table{Family: nftables.TableFamilyINet, Name: writerport.HoldTable}, Name: writerport.HeldSet,
 	}
 	var kernel nftables.Conn
 	kernel.FlushSet(set) // older kernels do not renew an element that exists
 	if isHeld {
-		number := binary.BigEndian.AppendUint16(nil, uint16(p.Number)) //nolint:gosec // a port has 16 bits
-		if err := kernel.SetAddElements(set, []nftables.SetElement{{Key: number, Timeout: holdTime}}); err != nil {
+		if err := kernel.SetAddElements(set, []nftables.SetElement{{Key: []byte{unix.IPPROTO_TCP}}}); err != nil {
 			return err
 		}
 	}

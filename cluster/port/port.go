@@ -1,8 +1,8 @@
-// Package port keeps the bridge and the rules of the writer port in the kernel of this node. See package writerport.
+// Package port keeps the bridge and the rules of the writer port in the kernel of this node, and guards the clients of the
+// holder against old reads. See package writerport.
 package port
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -11,10 +11,8 @@ import (
 	"slices"
 
 	"github.com/vishvananda/netlink"
-	"github.com/vishvananda/netlink/nl"
 	"golang.org/x/sys/unix"
 
-	"holdfast/internal/base/program"
 	"holdfast/internal/rules/writerport"
 )
 
@@ -22,15 +20,13 @@ import (
 type Wanted struct {
 	Port       writerport.Port
 	ServerPort int
-	Socket     string     // of the server
 	Inner      netip.Addr // the zero value if the node needs no bridge
 }
 
 // Keeper changes the kernel. The zero value is valid.
 type Keeper struct {
-	rules     string   // the last ones that nftables has accepted
-	written   [][]byte // the same, as the kernel lists them. A saved ruleset can bring back other ones.
-	isRemoved bool     // the kernel has nothing of the writer port
+	table     table
+	isRemoved bool // the kernel has nothing of the writer port
 }
 
 // Apply repairs what differs. It runs no program unless the rules have changed or are missing.
@@ -40,34 +36,9 @@ func (k *Keeper) Apply(ctx context.Context, w Wanted) error {
 		return nil
 	}
 	hasBridge, err := applyBridge(w.Inner)
-	err = errors.Join(err, k.applyRules(ctx, w))
+	err = errors.Join(err, k.table.apply(ctx, writerport.Table, w.Port.Rules(w.ServerPort)))
 	k.isRemoved = isUnused && !hasBridge && err == nil
 	return err
-}
-
-func (k *Keeper) applyRules(ctx context.Context, w Wanted) error {
-	rules, present := w.Port.Rules(w.ServerPort), listRules()
-	isWritten := rules == k.rules && len(present) == writerport.RuleCount && slices.EqualFunc(present, k.written, bytes.Equal)
-	if w.Port.IsOpen() && isWritten || !w.Port.IsOpen() && len(present) == 0 {
-		return nil
-	}
-	if _, err := program.Tool("nft", rules).Run(ctx); err != nil {
-		return fmt.Errorf("write the table %s of nftables for the writer port: %w", writerport.Table, err)
-	}
-	k.rules, k.written = rules, listRules()
-	return nil
-}
-
-// listRules returns nothing for a missing table, and for a kernel without nftables.
-func listRules() [][]byte {
-	request := nl.NewNetlinkRequest(unix.NFNL_SUBSYS_NFTABLES<<8|unix.NFT_MSG_GETRULE, unix.NLM_F_DUMP)
-	request.AddData(&nl.Nfgenmsg{NfgenFamily: unix.NFPROTO_INET, Version: nl.NFNETLINK_V0})
-	request.AddData(nl.NewRtAttr(unix.NFTA_RULE_TABLE, nl.ZeroTerminated(writerport.Table)))
-	rules, _ := request.Execute(unix.NETLINK_NETFILTER, 0) // after an error, the caller writes the rules again
-	for i, rule := range rules {                           // the header has a number that changes with any table
-		rules[i] = rule[min(nl.SizeofNfgenmsg, len(rule)):]
-	}
-	return rules
 }
 
 // applyBridge reports whether the bridge exists afterwards.

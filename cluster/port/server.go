@@ -3,8 +3,11 @@ package port
 import (
 	"context"
 	"errors"
+	"fmt"
+	"io"
 	"strconv"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -18,9 +21,12 @@ const (
 	// refusalPause keeps a refused login from filling the log of the server.
 	refusalPause = 10 * time.Second
 	// The weight is that of Galera's present view, but an operator can raise it. The size changes only after the running DDL.
-	weightQuery  = "SHOW GLOBAL STATUS WHERE Variable_name IN ('wsrep_cluster_weight', 'wsrep_cluster_size')"
-	optionsQuery = "SELECT 'options', @@GLOBAL.wsrep_provider_options"
+	weightQuery  = "SHOW GLOBAL STATUS WHERE Variable_name IN ('wsrep_cluster_weight', 'wsrep_cluster_size', 'Threads_connected')"
+	optionsQuery = "SELECT 'options', @@GLOBAL.wsrep_provider_options UNION ALL SELECT 'max_connections', @@GLOBAL.max_connections"
 )
+
+// errFull ends a session that would take the last connection from a client or an administrator.
+var errFull = errors.New("the server has no free connection")
 
 // serverReport is what the server has reported in its last primary view.
 type serverReport struct {
@@ -32,8 +38,10 @@ type serverReport struct {
 // serverWatch reads the server for the guard, which must never wait for it.
 type serverWatch struct {
 	socket string
+	log    io.Writer
 	wake   chan struct{}
-	last   atomic.Pointer[serverReport] // nil before the first answer
+	first  chan struct{} // closed when last has a report
+	last   atomic.Pointer[serverReport]
 }
 
 func (s *serverWatch) requestProof() {
@@ -45,11 +53,15 @@ func (s *serverWatch) requestProof() {
 
 // run has no timeout: a new session for each attempt would pile up in a server that hangs.
 func (s *serverWatch) run(ctx context.Context) {
+	var denied sync.Once
 	for ctx.Err() == nil {
 		pause := reportInterval / 10
 		if err := s.readWhileOpen(ctx); mariadb.IsDenied(err) {
 			pause = refusalPause
-		} else if mariadb.Number(err) != 0 {
+			denied.Do(func() {
+				fmt.Fprintf(s.log, "could not protect the clients of the floating IP from old reads: %v\n", err)
+			})
+		} else if mariadb.Number(err) != 0 || errors.Is(err, errFull) {
 			pause = reportInterval
 		}
 		select {
@@ -70,16 +82,16 @@ func (s *serverWatch) readWhileOpen(ctx context.Context) error {
 	}
 	defer conn.Close()
 	err = conn.Exec(ctx, "SET SESSION wsrep_sync_wait=0, wsrep_dirty_reads=OFF, autocommit=1, max_statement_time=0")
-	for needsProof := false; err == nil || mariadb.Number(err) != 0; {
-		err = s.read(ctx, conn, needsProof)
+	for wait := time.Duration(0); err == nil || mariadb.Number(err) != 0; wait = reportInterval {
+		needsProof := len(s.wake) > 0
 		select {
 		case <-ctx.Done():
 			return ctx.Err()
 		case <-s.wake:
 			needsProof = true
-		case <-time.After(reportInterval):
-			needsProof = false
+		case <-time.After(wait):
 		}
+		err = s.read(ctx, conn, needsProof)
 	}
 	return err
 }
@@ -105,10 +117,21 @@ func (s *serverWatch) read(ctx context.Context, conn *mariadb.Conn, needsProof b
 	address := options.ParseProvider(values["options"]).Get("gmcast.listen_addr")
 	port, portErr := strconv.ParseUint(address[strings.LastIndex(address, ":")+1:], 10, 16)
 	if values["options"] == "" { // in maintenance mode, an operator can run the server without Galera
-		s.last.Store(nil)
+		next.Group = writerport.Group{Members: 1, Keepalive: reportInterval}
+		s.store(&next)
 	} else if errors.Join(weightErr, sizeErr, timersErr, portErr) == nil && members > 0 { // it is in the primary component
 		next.Group, next.port = writerport.Group{Members: members, Keepalive: timers.Keepalive}, uint16(port)
-		s.last.Store(&next)
+		s.store(&next)
+	}
+	used, _ := strconv.Atoi(values["Threads_connected"]) // the server always has both
+	if limit, _ := strconv.Atoi(values["max_connections"]); used >= limit {
+		return errFull
 	}
 	return nil
+}
+
+func (s *serverWatch) store(report *serverReport) {
+	if s.last.Swap(report) == nil {
+		close(s.first)
+	}
 }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"net/netip"
 	"os"
 	"time"
 
@@ -18,17 +19,16 @@ import (
 	"holdfast/internal/system/mariadb"
 )
 
-const (
-	// portInterval limits the time for which an open port refuses clients after a reload of the firewall.
-	portInterval = 200 * time.Millisecond
-	nftTimeout   = 10 * time.Second
-)
+// portInterval limits the time for which an open port refuses clients after a reload of the firewall, and that for which a new
+// holder has no guard.
+const portInterval = 200 * time.Millisecond
 
 // portKeeper keeps the writer port as the saved CIB describes it. That file is there before Pacemaker runs.
 type portKeeper struct {
 	host.Machine
 	kernel   port.Keeper
 	wanted   port.Wanted
+	guarded  port.Guarded
 	isKnown  bool
 	modified [2]time.Time // of the CIB and the settings from which wanted follows
 }
@@ -38,19 +38,36 @@ func OpenPort(ctx context.Context, m host.Machine) error {
 	return (&portKeeper{Machine: m}).update(ctx)
 }
 
-// maintainPort does that until ctx ends. The port stays open afterwards, so a restart of the service ends no connection.
+// startPort starts maintainPort. The result waits until the guard has removed its rules, but not for a disk that hangs.
+func startPort(ctx context.Context, m host.Machine, log io.Writer) (wait func()) {
+	ended := make(chan struct{})
+	go func() {
+		maintainPort(ctx, m, log)
+		close(ended)
+	}()
+	return func() {
+		select {
+		case <-ended:
+		case <-time.After(3 * time.Second):
+		}
+	}
+}
+
+// maintainPort updates the port until ctx ends, and runs the guard of the holder. The port stays open afterwards, so a restart
+// of the service ends no connection.
 func maintainPort(ctx context.Context, m host.Machine, log io.Writer) {
 	k := portKeeper{Machine: m}
 	guard := port.Guard{Log: log}
-	defer guard.Stop()
-	host.Repeat(ctx, log, func() error {
-		err := k.update(ctx)
-		for guard.Update(ctx, k.wanted); err == nil && k.wanted.Port.IsOpen() && ctx.Err() == nil; guard.Update(ctx, k.wanted) {
-			time.Sleep(portInterval)
+	host.Repeat(ctx, log, func() (err error) {
+		for ; err == nil && ctx.Err() == nil; time.Sleep(portInterval) {
 			err = k.update(ctx)
+			err = errors.Join(err, guard.Update(ctx, k.guarded))
 		}
 		return err
 	})
+	if err := guard.Update(context.WithoutCancel(ctx), port.Guarded{}); err != nil {
+		fmt.Fprintln(log, err)
+	}
 }
 
 // update keeps the last configuration if it cannot read the CIB, so that a bad disk does not close the port.
@@ -59,8 +76,6 @@ func (k *portKeeper) update(ctx context.Context) error {
 	if !k.isKnown {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, nftTimeout)
-	defer cancel()
 	return errors.Join(err, k.kernel.Apply(ctx, k.wanted))
 }
 
@@ -79,9 +94,12 @@ func (k *portKeeper) read() error {
 	}
 	o := k.Observe()
 	k.wanted = port.Wanted{Port: saved.WriterPort(), Inner: plan.InnerAddress(o.NodeSettings(), o.Node, saved)}
-	if k.wanted.Port.IsOpen() {
+	k.guarded = port.Guarded{}
+	if ip, err := netip.ParseAddr(saved.ParametersOf(state.VIP)["ip"]); err == nil {
 		all := readOptions(o)
-		k.wanted.ServerPort, k.wanted.Socket = serverPort(all), cmp.Or(all.Get("socket"), mariadb.DefaultSocket)
+		k.wanted.ServerPort = serverPort(all)
+		k.guarded.Address = netip.AddrPortFrom(ip, uint16(k.wanted.ServerPort))
+		k.guarded.Socket = cmp.Or(all.Get("socket"), mariadb.DefaultSocket)
 	}
 	k.isKnown, k.modified = true, modified
 	return nil

@@ -1,5 +1,5 @@
 // Package watch forms the verdict of this node every second, writes it to [verdict.File], and runs the alert command. It also
-// keeps the writer port open.
+// keeps the writer port open, and guards the clients of the holder.
 //
 // It must cost little, and never wait for a source, because the sources fail just when the verdict matters. So each
 // source is read in a goroutine of its own, and counts as silent when it takes too long. The nodes send each other their
@@ -63,10 +63,10 @@ func Run(ctx context.Context, m host.Machine, log io.Writer) {
 	w.progress = watchdog.New()
 	w.startEqual(ctx)
 	defer w.startAlter(ctx)()
+	defer startPort(ctx, m, log)()
 	// A query that hangs must not delay the end of the service.
 	go w.pacemaker.run(ctx)
 	go w.alerter.run(ctx)
-	go maintainPort(ctx, m, log)
 	go host.Repeat(ctx, io.Discard, func() error { return w.pulses.Run(ctx) }) // the verdict shows a failure
 	go host.Repeat(ctx, log, func() error { return w.watchDisks(ctx) })
 	go host.Repeat(ctx, log, func() error { return w.watchBackupLock(ctx) })

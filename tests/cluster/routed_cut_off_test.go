@@ -220,7 +220,7 @@ func testHolderCutOffWithoutProxy(t *testing.T, f *fixture) {
 			}
 			waitUntil(t, f.timeout, holder+" to log that it has held its clients", func(ctx context.Context) (string, bool) {
 				log, _ := f.Exec(ctx, holder, "journalctl", "--unit=holdfast-cluster", fmt.Sprintf("--since=@%d", began.Unix()))
-				return log, strings.Contains(log, "the clients of the writer port have waited")
+				return log, strings.Contains(log, "the clients of the floating IP have waited")
 			})
 			must(t, heal(t.Context()))
 		})
@@ -246,4 +246,34 @@ func waitForCount(t *testing.T, what string, count *atomic.Int64) {
 		grown := count.Load() - before
 		return strconv.FormatInt(grown, 10), grown >= enough
 	})
+}
+
+// testPausedHolderWithoutProxy sends a read to a paused holder after its successor has committed a write.
+func testPausedHolderWithoutProxy(t *testing.T, f *fixture) {
+	f.waitCalm(t, vip)
+	f.runOnHolder(t, "CREATE OR REPLACE DATABASE app_zones; CREATE TABLE app_zones.majority (id INT PRIMARY KEY)")
+	holder, successor, _ := f.waitSuccessor(t, vip)
+	reader, err := f.openWriterPort(t, holder).Conn(t.Context())
+	must(t, err)
+	defer reader.Close()
+	must(t, f.Freeze(t.Context(), holder))
+	writer := f.openWriterPort(t, successor)
+	waitUntil(t, f.timeout, "a write at "+successor, func(ctx context.Context) (string, bool) {
+		_, err := writer.ExecContext(ctx, "REPLACE INTO app_zones.majority VALUES (1)")
+		return fmt.Sprint(err), err == nil
+	})
+	var reading sync.WaitGroup
+	reading.Go(func() {
+		ctx, cancel := context.WithTimeout(t.Context(), f.timeout)
+		defer cancel()
+		var rows int
+		if err := reader.QueryRowContext(ctx, "SELECT COUNT(*) FROM app_zones.majority").Scan(&rows); err == nil && rows == 0 {
+			t.Errorf("%s has answered with old data after its pause", holder)
+		}
+	})
+	time.Sleep(100 * time.Millisecond) // for the request
+	err = f.Thaw(t.Context(), holder)
+	reading.Wait()
+	must(t, err)
+	f.waitCalm(t, vip)
 }

@@ -26,6 +26,7 @@ func testRouted(t *testing.T) {
 		{"power-cut", func(t *testing.T, f *fixture) { rebooted = f.cutPowerBehindProxy(t) }},
 		{"successor", func(t *testing.T, f *fixture) { testRebootedSuccessor(t, f, rebooted) }},
 		{"cut-off-without-proxy", testHolderCutOffWithoutProxy},
+		{"pause-without-proxy", testPausedHolderWithoutProxy},
 		{"cut-off-with-proxy", testHolderCutOffWithProxy},
 	})
 }

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// LongestSilence returns how long the holder serves its port after its peers have last received data from it. No node is excluded
+// LongestSilence returns how long the holder serves its clients after its peers have last received data from it. No node is excluded
 // sooner: Galera's suspect timeout has at least three keepalive periods, and agents/galera/shortwait keeps this limit.
 func LongestSilence(keepalive time.Duration) time.Duration { return 2 * keepalive }
 

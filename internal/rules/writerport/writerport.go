@@ -1,5 +1,6 @@
 // Package writerport describes the writer port: a port of each node's own address that leads to the server only while the
-// node has the floating IP. It does no I/O. agents/ipaddr2/DESIGN.md argues why the port is safe.
+// node has the floating IP. It also decides when the clients of a holder must wait, with or without that port. It does no I/O.
+// agents/ipaddr2/DESIGN.md argues why both are safe.
 //
 // A cluster without a floating IP in its network has the inner address instead. The agents move it like any floating IP, but
 // it is on a bridge without ports, so no other machine sees it.
@@ -19,10 +20,6 @@ const (
 	Bridge = "holdfast0"
 	// Table is the table of nftables, in the family inet.
 	Table = "holdfast-writer"
-	// HeldSet is the set of that table which has the port while the packets of its clients must wait; see [Contact].
-	HeldSet = "held"
-	// RuleCount is the number of rules in [Port.Rules].
-	RuleCount = 6
 )
 
 var (
@@ -60,10 +57,8 @@ func (p Port) IsOnlyWay() bool { return p.IsOpen() && IsInner(p.Target) }
 // The rules are the same on all nodes, and a failover does not change them: the kernel tests for each packet whether the node has
 // the floating IP.
 func (p Port) Rules(serverPort int) string {
-	// The first command creates a missing table, so that the second cannot fail.
-	const deletion = "table inet " + Table + "\ndelete table inet " + Table + "\n"
 	if !p.IsOpen() {
-		return deletion
+		return deletion(Table)
 	}
 	match, family := "meta nfproto ipv4", "ip"
 	if p.Target.Is6() {
@@ -77,15 +72,17 @@ func (p Port) Rules(serverPort int) string {
 	// The rule does not name the floating IP, so that it also resets the connections from before a change of that address.
 	refuse := fmt.Sprintf("meta l4proto tcp ct status dnat ct direction original ct original proto-dst %d fib daddr type != local "+
 		"reject with tcp reset", p.Number)
-	// TCP repeats a dropped packet. A connection may still begin, so that the check of a balancer does not take a slow node for dead.
-	hold := "tcp flags & (syn | rst) == 0 ct status dnat ct direction original ct original proto-dst @" + HeldSet + " drop"
 	// The hook output is for the clients on the node itself. nftables 1.0.6 has no name for its priority.
-	return deletion + fmt.Sprintf(`table inet %[1]s {
-	set %[4]s { type inet_service; flags timeout; }
+	return deletion(Table) + fmt.Sprintf(`table inet %[1]s {
 	chain translate { type nat hook prerouting priority -100; %[2]s; }
 	chain translate_own { type nat hook output priority -100; %[2]s; }
-	chain refuse { type filter hook prerouting priority 0; %[3]s; %[5]s; }
-	chain refuse_own { type filter hook output priority 0; %[3]s; %[5]s; }
+	chain refuse { type filter hook prerouting priority 0; %[3]s; }
+	chain refuse_own { type filter hook output priority 0; %[3]s; }
 }
-`, Table, translate, refuse, HeldSet, hold)
+`, Table, translate, refuse)
+}
+
+// deletion returns the commands that delete a table. The first one creates a missing table, so that the second cannot fail.
+func deletion(table string) string {
+	return "table inet " + table + "\ndelete table inet " + table + "\n"
 }

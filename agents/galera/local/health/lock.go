@@ -8,8 +8,9 @@ import (
 	"holdfast/agents/internal/process"
 )
 
-// unlockTimeout limits how much later the floating IP moves if the lock cannot be ended.
-const unlockTimeout = 200 * time.Millisecond
+// unlockTimeout limits how much later the floating IP moves if the lock cannot be ended. It includes a query of Pacemaker, which is slow
+// on a busy node, but runs only if there are sessions to end.
+const unlockTimeout = time.Second
 
 // endLockers reports whether it has ended sessions that may lock the holder. On another node, a lock holds up no write.
 func (p *Publisher) endLockers(ctx context.Context) bool {
@@ -20,6 +21,9 @@ func (p *Publisher) endLockers(ctx context.Context) bool {
 	defer cancel()
 	users, err := p.EndLockers(ctx, func() bool {
 		s, err := p.CIB.Status(ctx)
+		if err != nil {
+			p.Log.Warn("could not find out whether a global read lock stops the writes", "error", err)
+		}
 		return err == nil && s.HasFloatingIPForWriting(p.CIB.Name)
 	})
 	if err != nil {
