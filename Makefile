@@ -62,8 +62,10 @@ evidence:
 	N=$(if $(filter command line environment,$(origin N)),$(N),5) PARTIAL=$(PARTIAL) tests/demo/evidence
 
 # suite runs rows of tests/cluster/table_test.go; the comment of TestSuite explains the variables.
-suite = FAULTS="$(filter-out all,$(FAULTS))" DURATION=$(DURATION) SEED=$(SEED) PUBLISH=$(PUBLISH) \
-  tests/failures-last go test -tags lab -count=1 -v ./tests/cluster
+# Each process ends with its parent, so a kill of make also ends the tests and their labs.
+with-parent := setpriv --pdeathsig TERM
+suite = FAULTS="$(filter-out all,$(FAULTS))" DURATION=$(DURATION) SEED=$(SEED) PUBLISH=$(PUBLISH) CONTINUE=$(CONTINUE) \
+  exec $(with-parent) tests/failures-last $(with-parent) go test -exec '$(with-parent)' -tags lab -count=1 -v ./tests/cluster
 
 .PHONY: test
 test: ## run the linters, the unit tests and the main lab tests, in about 30 minutes; SUITE=trixie for Debian 13
@@ -71,7 +73,7 @@ test: ## run the linters, the unit tests and the main lab tests, in about 30 min
 	ONLY= TIER=quick CLUSTERS=2 $(suite) -timeout 80m
 
 .PHONY: test-all
-test-all: deb ## run all tests, for hours, or only some: ONLY="name ...", CLUSTERS=2 in parallel, PUBLISH=1
+test-all: deb ## run all tests, for hours, or only some: ONLY="name ...", CLUSTERS=2 in parallel, CONTINUE=1, PUBLISH=1
 	@packaging/preflight test
 	$(if $(TARGETS),$(MAKE) --no-print-directory --keep-going TARGETS= $(TARGETS),ONLY="$(ONLY)" TIER=long CLUSTERS=$(CLUSTERS) $(suite) -timeout 24h)
 

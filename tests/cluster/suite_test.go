@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -35,15 +36,25 @@ const longSuspectTimeout = "1500"
 //   - LAB is the state directory of a running lab for the routine cases, or of a routed one for routed and routed-faults.
 //   - STATE_TIMEOUT is the time for a routine case to reach a state, for example 30s to test an agent that is
 //     known to fail.
-//   - With PUBLISH, the tests that measure something write the result into the documentation.
+//   - With PUBLISH, the tests that measure something write the result into the documentation, and the records are
+//     in publishedRecords instead of localRecords.
+//   - With CONTINUE, the tests that the records list as passed on this release of Debian do not run again.
 func TestSuite(t *testing.T) {
 	tier := suite.Quick
 	if os.Getenv("TIER") == "long" {
 		tier = suite.Long
 	}
-	rows, err := suite.Select(table(), tier, strings.Fields(os.Getenv("ONLY")))
+	all := table()
+	if tier == suite.Long {
+		all = suite.LongestFirst(all, slices.Concat(readRecords(t, publishedRecords), readRecords(t, localRecords)))
+	}
+	rows, err := suite.Select(all, tier, strings.Fields(os.Getenv("ONLY")))
 	if err != nil {
 		t.Fatal(err)
+	}
+	log := newRecorder(t)
+	if os.Getenv("CONTINUE") != "" {
+		rows = log.dropPassed(t, rows)
 	}
 	begin := time.Now()
 	defer func() { summary = results.Summary(suite.Names(rows), time.Since(begin)) }()
@@ -52,7 +63,7 @@ func TestSuite(t *testing.T) {
 		parallel = nil
 	}
 	for i, batch := range suite.Batches(rows, parallel) {
-		if !t.Run(strconv.Itoa(i+1), func(t *testing.T) { runBatch(t, batch.Rows, batch.Parallel) }) && tier == suite.Quick {
+		if !t.Run(strconv.Itoa(i+1), func(t *testing.T) { runBatch(t, batch.Rows, batch.Parallel, log) }) && tier == suite.Quick {
 			return
 		}
 	}
@@ -73,7 +84,7 @@ func clusterCount(t *testing.T) int {
 }
 
 // runBatch runs rows on a number of labs at the same time.
-func runBatch(t *testing.T, rows []row, parallel int) {
+func runBatch(t *testing.T, rows []row, parallel int, log recorder) {
 	if parallel > 1 {
 		t.Setenv("SUSPECT_TIMEOUT", cmp.Or(os.Getenv("SUSPECT_TIMEOUT"), longSuspectTimeout))
 	}
@@ -84,13 +95,13 @@ func runBatch(t *testing.T, rows []row, parallel int) {
 	close(queue)
 	var labs sync.WaitGroup
 	for n := range min(parallel, len(rows)) {
-		labs.Go(func() { t.Run(fmt.Sprintf("lab%d", n+1), func(t *testing.T) { runQueue(t, queue, n+1) }) })
+		labs.Go(func() { t.Run(fmt.Sprintf("lab%d", n+1), func(t *testing.T) { runQueue(t, queue, n+1, log) }) })
 	}
 	labs.Wait()
 }
 
 // runQueue runs rows until the queue is empty. Its routine cases share the cluster with the number n.
-func runQueue(t *testing.T, queue <-chan row, n int) {
+func runQueue(t *testing.T, queue <-chan row, n int, log recorder) {
 	var shared *fixture
 	for r := range queue {
 		if shared == nil && r.Kind == suite.Routine {
@@ -102,6 +113,7 @@ func runQueue(t *testing.T, queue <-chan row, n int) {
 		}
 		fmt.Println(result)
 		results.Add(result)
+		log.save(t, result)
 	}
 }
 

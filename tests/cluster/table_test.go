@@ -13,7 +13,7 @@ import (
 // cases. All other tests get nil.
 type row = suite.Row[func(*testing.T, *fixture)]
 
-// table returns all tests. Long scenarios come before short ones, so that parallel labs end at about the same time.
+// table returns all tests. make test-all sorts the scenarios and the routine cases by their recorded duration.
 // make test must stay below 25 minutes on two cores.
 func table() []row {
 	const quick, long = suite.Quick, suite.Long

@@ -1,4 +1,4 @@
-// Package suite selects the tests of make test and make test-all from a table, and reports their results.
+// Package suite selects the tests of make test and make test-all from a table, and reports and records their results.
 // The table is in tests/cluster/table_test.go.
 package suite
 
