@@ -22,7 +22,7 @@ NODE   ?= 1
 KEEP   ?=
 N      ?= 10
 COUNT  ?= 30
-FAULTS ?= all
+FAULTS ?=
 CONTINUE ?=
 REPEAT ?= 1
 VARIANTS ?=
@@ -64,7 +64,7 @@ evidence:
 # suite runs rows of tests/cluster/table_test.go; the comment of TestSuite explains the variables.
 # Each process ends with its parent, so a kill of make also ends the tests and their labs.
 with-parent := setpriv --pdeathsig TERM
-suite = FAULTS="$(filter-out all,$(FAULTS))" DURATION=$(DURATION) SEED=$(SEED) PUBLISH=$(PUBLISH) CONTINUE=$(CONTINUE) \
+suite = FAULTS="$(FAULTS)" DURATION=$(DURATION) SEED=$(SEED) PUBLISH=$(PUBLISH) CONTINUE=$(CONTINUE) \
   exec $(with-parent) tests/failures-last $(with-parent) go test -exec '$(with-parent)' -tags lab -count=1 -v ./tests/cluster
 
 .PHONY: test
@@ -85,10 +85,9 @@ trixie-test:       rows = trixie
 load-test:         rows = load
 false-alarms-test: rows = false-alarms
 records-test:      rows = records
-random-faults:     rows = random-faults
 clients-test:      rows = clients
 clock-test:        rows = clock
-short-forms := cluster-test scenarios routine-test trixie-test load-test false-alarms-test records-test random-faults clients-test clock-test
+short-forms := cluster-test scenarios routine-test trixie-test load-test false-alarms-test records-test clients-test clock-test
 .PHONY: $(short-forms)
 $(short-forms):
 	@$(MAKE) --no-print-directory test-all ONLY="$(rows)" TARGETS=
@@ -201,13 +200,6 @@ drivers-test: drivers
 	@packaging/preflight drivers
 	go test -tags drivers -count=1 -run '^TestRealDrivers' -v ./proxy
 
-CAMPAIGN := $(wildcard build/chaos/bridge)
-
-.PHONY: bridge-differences
-# Compare the records of crmbridge with the campaign in build/chaos, or else run records-test.
-bridge-differences: $(if $(CAMPAIGN),build,records-test)
-	@$(if $(CAMPAIGN),$(BIN)/crosscheck build/chaos | tee build/chaos/differences.txt)
-
 .PHONY: conformance
 # Run Debian's ocf-tester and ocft with the agents; logs in build/conformance.
 conformance: deb
@@ -234,13 +226,6 @@ bench-failover: deb build ## compare failovers with the heartbeat agents and kee
 bench-proxy: deb ## measure holdfast-proxy with sysbench, against HAProxy and a direct connection; LAB=build/lab uses a running lab, PUBLISH=1
 	@packaging/preflight test
 	LAB=$(abspath $(LAB)) ONLY=bench-proxy $(suite) -run '^TestSuite$$' -timeout 30m
-
-.PHONY: bench-waits
-# Measure failovers with one fixed wait changed at a time, 80 minutes; REPEAT=3, FAULTS, VARIANTS, CONTINUE=1.
-bench-waits: deb build
-	@packaging/preflight lab
-	go build -trimpath -o $(BIN)/ ./tests/bench/failover
-	$(BIN)/failover --waits --repeat $(if $(filter command line environment,$(origin REPEAT)),$(REPEAT),3) --faults "$(filter-out all,$(FAULTS))" --variants "$(VARIANTS)" $(if $(CONTINUE),--continue)
 
 .PHONY: lab-up lab-down lab-status lab-shell
 lab-up: deb build ## start a cluster of three nodes; SUITE=trixie for Debian 13, ROUTED=1 for a subnet per node, with DELAY=1ms

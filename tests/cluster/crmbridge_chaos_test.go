@@ -3,7 +3,10 @@
 package cluster
 
 import (
+	"context"
 	"encoding/json"
+	"fmt"
+	"math/rand/v2"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -12,29 +15,53 @@ import (
 	"testing"
 	"time"
 
+	"holdfast/chaos/fault"
+	"holdfast/chaos/result"
 	"holdfast/tests/contract/testbed"
-	"holdfast/tests/crosscheck/campaign"
+	"holdfast/tests/crosscheck/causes"
 	"holdfast/tests/lab"
 )
 
-// campaignJournalsDir is where testCrmbridgeAgainstChaos saves the journals of the nodes.
-const campaignJournalsDir = "../../build/bridge-journals"
+// recordsDir is where testCrmbridgeAgainstChaos saves the journals of the nodes, and the data for crosscheck --period.
+const recordsDir = "../../build/records"
 
-// testCrmbridgeAgainstChaos compares the records of crmbridge with the measurements of chaos. It
-// fails for wrong records, but not for differences of times.
+// testCrmbridgeAgainstChaos compares the interruptions that crmbridge has recorded with those of a client: in long scenarios,
+// in the faults of FAULTS, and in random faults for DURATION. For the faults of FAULTS, it also checks the causes.
 func testCrmbridgeAgainstChaos(t *testing.T) {
+	duration, seed := testDuration(t, time.Minute), testSeed(t)
+	t.Logf("to repeat the random faults: SEED=%d", seed)
+	faults := testFaults(fault.Catalogue(), "database-kill database-hang cable-out address-deleted read-lock standby")
 	f := startComparisonLab(t)
 	c := newChaosDir(t, f)
+	var injected []result.Fault
+	report := f.comparePeriod(t, c, recordsDir, func(mark func(string)) {
+		for _, name := range slices.DeleteFunc(slices.Clone(faults), causes.OnlyClientsNotice) {
+			mark(name)
+			injected = append(injected, c.injectAndRepair(t, f, name)...)
+		}
+		f.runLongScenarios(t, mark)
+		random, choice := rand.New(rand.NewPCG(seed, 0)), slices.DeleteFunc(fault.Names(fault.Catalogue()), causes.OnlyClientsNotice)
+		for begin := time.Now(); time.Since(begin) < duration; {
+			name := choice[random.IntN(len(choice))]
+			mark(name)
+			c.injectAndRepair(t, f, name)
+		}
+	})
+	checkSeveralInterruptions(t, report)
 	var text strings.Builder
-	text.WriteString(f.measuredWith(t) + "\n" + comparisonNote + "\n\n")
-	text.WriteString("Part 1: every fault of chaos\n\n")
-	t.Run("every fault", func(t *testing.T) { f.compareFaults(t, c, &text) })
-	text.WriteString("\nPart 2: long scenarios\n\n")
-	t.Run("long scenarios", func(t *testing.T) { f.compareLongScenarios(t, c, &text) })
-	if t.Failed() {
-		text.WriteString("\nThe test has failed.\n")
+	fmt.Fprintf(&text, "%s\n%s\n\nRandom faults for %v, SEED=%d\n\n", f.measuredWith(t), comparisonNote, duration, seed)
+	must(t, report.Write(&text, len(report.Disagreements)))
+	saveResult(t, "records.txt", text.String())
+
+	for _, name := range faults {
+		if causes.OnlyClientsNotice(name) {
+			injected = append(injected, c.injectAndRepair(t, f, name)...)
+		}
 	}
-	saveResult(t, "bridge-differences.txt", text.String())
+	if len(injected) != len(faults) {
+		t.Errorf("chaos has injected %d of the faults %v", len(injected), faults)
+	}
+	f.checkCauses(t, injected)
 }
 
 // measuredWith returns a sentence with today's date and the versions of the packages on the lab.
@@ -55,30 +82,43 @@ func saveResult(t *testing.T, file, text string) {
 	must(t, os.WriteFile(filepath.Join("../../build", file), []byte(text), 0o644))
 }
 
-// compareFaults injects each fault of chaos once, and writes the comparison with the records to
-// text. The test fails for each wrong record.
-func (f *fixture) compareFaults(t *testing.T, c chaosDir, text *strings.Builder) {
-	if err := c.injectFaults(t, f, withHighPriority(t)+" chaos run all --out campaign"); err != nil {
-		t.Logf("chaos ended with %v", err) // this test does not check the agents
+// injectAndRepair injects a fault of the catalogue, and returns the result of chaos, if there is one.
+func (c chaosDir) injectAndRepair(t *testing.T, f *fixture, name string) []result.Fault {
+	t.Helper()
+	// chaos run measures rarely, so that the machine has time for the cluster and for chaos watch.
+	const options = " --interval 100ms --threshold 300ms --direct 1s --sample 100ms --arp 100ms"
+	dir := filepath.Join(t.TempDir(), name)
+	if err := c.injectFaults(t, f, "chaos run "+name+options+" --out "+dir); err != nil {
+		t.Logf("%s: chaos ended with %v", name, err) // this test does not check the agents
+		must(t, f.restoreHealth(t.Context(), t))
 	}
-	dir := filepath.Join(c.path, "campaign")
-	f.saveRecords(t, dir)
-	data, err := campaign.Read(dir)
+	injected, err := result.ReadRepetitions(dir, "*")
 	if err != nil {
-		t.Fatal(err)
+		t.Logf("%s: %v", name, err)
 	}
-	report, err := campaign.Compare(data, campaign.Limits{Difference: 50 * time.Millisecond, Lag: 2 * time.Second})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := report.Write(text, len(report.Disagreements)); err != nil {
-		t.Fatal(err)
-	}
-	for _, d := range report.Disagreements {
-		if d.WrongRecord() {
-			t.Errorf("%s: %s: %s, record %s: %s", d.Fault, d.Kind, d.Measured, d.Record, d.Recorded)
+	return injected
+}
+
+// checkCauses fails the test for each missing or wrong record of the faults.
+func (f *fixture) checkCauses(t *testing.T, faults []result.Fault) {
+	t.Helper()
+	waitUntil(t, 2*maxRecordDelay, "right records of all faults", func(context.Context) (string, bool) {
+		history := causes.History{Nodes: lab.NodeNames(), LeftOpen: map[string][]string{}}
+		must(t, json.Unmarshal(f.saveHistory(t, filepath.Join(recordsDir, "causes")), &history.Records))
+		for _, node := range history.Nodes {
+			revisions := parseRecords(f.run(t, node, journalCommand(recordFilter)...))
+			for _, r := range revisions {
+				if !slices.ContainsFunc(revisions, func(other record) bool { return other.ID == r.ID && !other.Open }) {
+					history.LeftOpen[node] = append(history.LeftOpen[node], r.ID)
+				}
+			}
 		}
-	}
+		var problems []string
+		for _, injected := range faults {
+			problems = append(problems, history.Check(injected)...)
+		}
+		return strings.Join(problems, "\n"), len(problems) == 0
+	})
 }
 
 // injectFaults runs a "chaos run" command and logs its output. It adds the options for the lab to the
@@ -93,26 +133,6 @@ func (c chaosDir) injectFaults(t *testing.T, f *fixture, command string) error {
 	out, err := c.command(t.Context(), f, command).CombinedOutput()
 	t.Logf("%s", out)
 	return err
-}
-
-// saveRecords saves the journals of crmbridge on all nodes and the merged records in the directory
-// of a campaign, as tests/demo/campaign does.
-func (f *fixture) saveRecords(t *testing.T, dir string) {
-	t.Helper()
-	journals, err := filepath.Abs(campaignJournalsDir)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := os.RemoveAll(journals); err != nil { // from an earlier run
-		t.Fatal(err)
-	}
-	if err := os.MkdirAll(filepath.Join(dir, "bridge"), 0o755); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.Symlink(journals, filepath.Join(dir, "bridge", "1")); err != nil {
-		t.Fatal(err)
-	}
-	f.saveHistory(t, journals)
 }
 
 // saveHistory saves the journals of crmbridge on all nodes and the merged records in a directory.

@@ -18,49 +18,44 @@ import (
 	"holdfast/tests/lab"
 )
 
-const (
-	longScenariosDir = "../../build/bridge-scenarios"
-	// maxRecordDelay is the longest time from a failure to its record. If the CIB does not report
-	// the failure, crmbridge waits for a minute.
-	maxRecordDelay = 65 * time.Second
-)
+// maxRecordDelay is the longest time from a failure to its record. If the CIB does not report
+// the failure, crmbridge waits for a minute.
+const maxRecordDelay = 65 * time.Second
 
-// compareLongScenarios compares the interruptions in scenarios that last longer than a single
-// fault. It writes the result to text.
-func (f *fixture) compareLongScenarios(t *testing.T, c chaosDir, text *strings.Builder) {
-	scenarios := []struct {
-		name string
-		run  func(*testing.T, *fixture)
-	}{
-		{"one incident with several interruptions", interruptTwice},
+// twoInterruptions is the name of the scenario interruptTwice.
+const twoInterruptions = "one incident with several interruptions"
+
+// runLongScenarios runs scenarios that last longer than a single fault. It calls mark with the name of each.
+func (f *fixture) runLongScenarios(t *testing.T, mark func(string)) {
+	t.Helper()
+	for _, s := range []step{
+		{twoInterruptions, interruptTwice},
 		{"all servers are upgraded at once", testUpgradeOfAllServers},
-		{"a node is fenced three times", fenceRepeatedly},
-		{"all servers fail for eleven minutes", failAllServers},
-	}
-	report := f.comparePeriod(t, c, longScenariosDir, func(mark func(string)) {
-		for _, s := range scenarios {
-			mark(s.name)
-			t.Run(s.name, func(t *testing.T) { s.run(t, f) })
-			if err := f.restoreHealth(t.Context(), t); err != nil {
-				t.Errorf("%s: the cluster did not become healthy again: %v", s.name, err)
-				return
-			}
+		{"a node is fenced again and again", fenceRepeatedly},
+		{"no server can start", failAllServers},
+	} {
+		mark(s.name)
+		t.Run(s.name, func(t *testing.T) { s.run(t, f) })
+		if err := f.restoreHealth(t.Context(), t); err != nil {
+			t.Fatalf("%s: the cluster did not become healthy again: %v", s.name, err)
 		}
-	})
-	if err := report.Write(text, len(report.Disagreements)); err != nil {
-		t.Fatal(err)
 	}
+}
+
+// checkSeveralInterruptions fails the test unless one record has both interruptions of interruptTwice.
+func checkSeveralInterruptions(t *testing.T, report period.Report) {
+	t.Helper()
 	interruptions, most := map[string]int{}, 0
 	for _, i := range report.Interruptions {
 		for _, record := range i.Records {
-			if i.Fault == scenarios[0].name {
+			if i.Fault == twoInterruptions {
 				interruptions[record]++
 				most = max(most, interruptions[record])
 			}
 		}
 	}
 	if most < 2 {
-		t.Errorf("%s: no record has two interruptions", scenarios[0].name)
+		t.Errorf("%s: no record has two interruptions", twoInterruptions)
 	}
 }
 
@@ -84,13 +79,13 @@ func interruptTwice(t *testing.T, f *fixture) {
 	f.waitHealthy(t, others[0])
 }
 
-// fenceRepeatedly kills Corosync on a node three times, each time as soon as the node has joined
+// fenceRepeatedly kills Corosync on a node several times, each time as soon as the node has joined
 // the cluster. So the node is fenced each time. Pacemaker does not fence a node that is lost while it
 // is still pending, because such a node has no resources.
 func fenceRepeatedly(t *testing.T, f *fixture) {
 	victim, others := f.holder(t)
 	joined := func(s clusterStatus) bool { return s.hasJoined(victim) }
-	for range 3 {
+	for range byLength(2, 3) {
 		f.waitStatus(t, others[0], victim+" to join", joined)
 		f.run(t, victim, "systemctl", "kill", "--kill-whom=main", "--signal=KILL", "corosync.service")
 		f.waitStatus(t, others[0], "the loss of "+victim, func(s clusterStatus) bool { return !joined(s) })
@@ -98,9 +93,9 @@ func fenceRepeatedly(t *testing.T, f *fixture) {
 	f.waitHealthy(t, others[0])
 }
 
-// failAllServers kills all servers, and prevents their start for eleven minutes with an invalid
+// failAllServers kills all servers, and prevents their start with an invalid
 // option. Meanwhile, crmbridge must keep the incident open, because the service is down. It closes other
-// incidents after ten minutes without events.
+// incidents after ten minutes without events, which only a long run outlasts.
 func failAllServers(t *testing.T, f *fixture) {
 	for _, node := range lab.NodeNames() {
 		f.addInvalidOption(t, node)
@@ -108,7 +103,7 @@ func failAllServers(t *testing.T, f *fixture) {
 	if err := f.runOnAllNodes(t.Context(), "systemctl", "kill", "--kill-whom=main", "--signal=KILL", "mariadb.service"); err != nil {
 		t.Fatal(err)
 	}
-	time.Sleep(11 * time.Minute)
+	time.Sleep(byLength(30*time.Second, 11*time.Minute))
 	f.undoAllChanges(t)
 	f.run(t, "db1", "pcs", "resource", "cleanup")
 	f.waitHealthy(t, "db1")

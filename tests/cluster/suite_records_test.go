@@ -38,8 +38,9 @@ func newRecorder(t *testing.T) recorder {
 	must(t, os.MkdirAll(filepath.Dir(r.path), 0o755))
 	commit, _ := exec.CommandContext(t.Context(), "git", "rev-parse", "--short=8", "HEAD").Output() // an archive has no commit
 	r.commit = cmp.Or(strings.TrimSpace(string(commit)), "unknown")
+	hasFewerFaults := !slices.Contains([]string{"", "all"}, os.Getenv("FAULTS"))
 	subtests := strings.TrimRight(flag.Lookup("test.run").Value.String(), "/.*")
-	r.isPartial = strings.Contains(subtests, "/") || flag.Lookup("test.skip").Value.String() != "" || os.Getenv("FAULTS") != ""
+	r.isPartial = strings.Contains(subtests, "/") || flag.Lookup("test.skip").Value.String() != "" || hasFewerFaults
 	return r
 }
 

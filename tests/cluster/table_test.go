@@ -65,7 +65,6 @@ func table() []row {
 		alone("killed-servers", long, testKilledServers),
 		alone("sysbench", long, testSysbench),
 		alone("records", long, testCrmbridgeAgainstChaos),
-		alone("random-faults", long, testRandomFaults),
 		alone("clients", long, testClients),
 		alone("proxy-clients", long, testProxyClients),
 		alone("proxy-drivers", long, command("make", "drivers-test")),

@@ -11,10 +11,8 @@ import (
 	"os/signal"
 	"strings"
 	"syscall"
-	"time"
 
 	"holdfast/chaos/result"
-	"holdfast/tests/crosscheck/campaign"
 	"holdfast/tests/crosscheck/period"
 	"holdfast/tests/crosscheck/verdicts"
 )
@@ -26,23 +24,18 @@ const (
 	exitError    = 2
 )
 
-const usage = `usage: crosscheck [--limit 50ms] [--lag 2s] [--worst N] [--output text|json] DIRECTORY
-       crosscheck --period [--worst N] [--output text|json] DIRECTORY
+const usage = `usage: crosscheck --period [--worst N] [--output text|json] DIRECTORY
        crosscheck --verdict [--worst N] [--output text|json] DIRECTORY
        crosscheck --record LAB DIRECTORY
 
-Compares the measurements of chaos with the records of crmbridge, for each fault of a campaign.
-DIRECTORY is the output of make campaign: build/chaos.
-
-With --period, it compares the interruptions of a whole period. DIRECTORY is the output of make
-random-faults: build/random-faults. To compare with another version of crmbridge, first replace
-failovers.json there by the output of crmbridge history --output json.
+With --period, it compares the interruptions that chaos has measured with those that crmbridge has
+recorded. DIRECTORY is the output of make records-test: build/records. To compare with another
+version of crmbridge, first replace failovers.json there by the output of
+crmbridge history --output json.
 
 With --verdict, it compares the verdicts of the nodes with the client of a campaign. During the
 campaign, --record collects them from the lab in the directory LAB, until it gets a signal.
 
-  --limit   largest accepted difference between two times, or two lengths of an interruption
-  --lag     largest accepted time from the last phase of a record until a node wrote it
   --worst   number of disagreements to print, the worst first; default 40
   --output  text, or json with all details
 
@@ -93,7 +86,6 @@ type options struct {
 	period  bool
 	verdict bool
 	lab     string
-	limits  campaign.Limits
 	worst   int
 	json    bool
 	dir     string
@@ -104,8 +96,6 @@ func parse(args []string) (options, error) {
 	var o options
 	flags := flag.NewFlagSet("crosscheck", flag.ContinueOnError)
 	flags.SetOutput(io.Discard)
-	flags.DurationVar(&o.limits.Difference, "limit", 50*time.Millisecond, "")
-	flags.DurationVar(&o.limits.Lag, "lag", 2*time.Second, "")
 	flags.IntVar(&o.worst, "worst", 40, "")
 	flags.BoolVar(&o.period, "period", false, "")
 	flags.BoolVar(&o.verdict, "verdict", false, "")
@@ -119,8 +109,10 @@ func parse(args []string) (options, error) {
 		return o, errors.New("give one directory, for example build/chaos: see crosscheck --help")
 	case *output != "text" && *output != "json":
 		return o, fmt.Errorf("--output %q: give text or json", *output)
-	case o.limits.Difference < 0 || o.limits.Lag < 0 || o.worst < 0:
-		return o, errors.New("--limit, --lag and --worst: give 0 or more")
+	case o.worst < 0:
+		return o, errors.New("--worst: give 0 or more")
+	case !o.period && !o.verdict && o.lab == "":
+		return o, errors.New("give --period, --verdict or --record: see crosscheck --help")
 	}
 	o.json, o.dir = *output == "json", flags.Arg(0)
 	return o, nil
@@ -134,20 +126,12 @@ func compare(o options) (r report, agrees bool, err error) {
 		r := verdicts.Compare(repetitions, samples)
 		return r, r.Agree, errors.Join(readErr, err)
 	}
-	if o.period {
-		p, err := period.Read(o.dir)
-		if err != nil {
-			return nil, false, err
-		}
-		r := period.Compare(p)
-		return r, r.Agree, nil
-	}
-	data, err := campaign.Read(o.dir)
+	p, err := period.Read(o.dir)
 	if err != nil {
 		return nil, false, err
 	}
-	compared, err := campaign.Compare(data, o.limits)
-	return compared, compared.Agree, err
+	compared := period.Compare(p)
+	return compared, compared.Agree, nil
 }
 
 // write prints the report as JSON, or as text with at most o.worst disagreements.

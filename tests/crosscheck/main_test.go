@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"holdfast/tests/crosscheck/campaign"
+	"holdfast/tests/crosscheck/period"
 )
 
 // TestRun checks the exit status, and that an error has one line.
@@ -17,15 +17,15 @@ func TestRun(t *testing.T) {
 		status         int
 		stdout, stderr string
 	}{
-		{"a campaign", []string{"testdata/campaign"}, exitDisagree, "and2euiwze", ""},
+		{"no comparison", []string{"testdata/period"}, exitError, "", "give --period"},
 		{"a period", []string{"--period", "testdata/period"}, exitDisagree, "7ubwqg4lyf database-died", ""},
-		{"a directory without a period", []string{"--period", "testdata/campaign"}, exitError, "", "watch.json"},
+		{"a directory without a period", []string{"--period", "testdata"}, exitError, "", "watch.json"},
 		{"help", []string{"--help"}, exitAgree, "usage: crosscheck", ""},
 		{"no directory", nil, exitError, "", "give one directory"},
-		{"a missing directory", []string{"testdata/nothing"}, exitError, "", "testdata/nothing"},
-		{"an unknown output", []string{"--output", "xml", "testdata/campaign"}, exitError, "", `"xml"`},
-		{"a negative limit", []string{"--limit", "-1s", "testdata/campaign"}, exitError, "", "give 0 or more"},
-		{"an unknown flag", []string{"--what", "testdata/campaign"}, exitError, "", "-what"},
+		{"a missing directory", []string{"--period", "testdata/nothing"}, exitError, "", "testdata/nothing"},
+		{"an unknown output", []string{"--output", "xml", "testdata/period"}, exitError, "", `"xml"`},
+		{"a negative limit", []string{"--worst", "-1", "testdata/period"}, exitError, "", "give 0 or more"},
+		{"an unknown flag", []string{"--what", "testdata/period"}, exitError, "", "-what"},
 	} {
 		t.Run(x.name, func(t *testing.T) {
 			var stdout, stderr bytes.Buffer
@@ -45,12 +45,12 @@ func TestRun(t *testing.T) {
 // TestJSON checks that the JSON output has all fields of the report.
 func TestJSON(t *testing.T) {
 	var stdout, stderr bytes.Buffer
-	run([]string{"--output", "json", "testdata/campaign"}, &stdout, &stderr)
-	var r campaign.Report
+	run([]string{"--period", "--output", "json", "testdata/period"}, &stdout, &stderr)
+	var r period.Report
 	if err := json.Unmarshal(stdout.Bytes(), &r); err != nil {
 		t.Fatalf("%v: %s", err, stderr.String())
 	}
-	if len(r.Faults) != 4 || r.Agree || len(r.Disagreements) == 0 || r.Limit != 50 {
+	if len(r.Interruptions) == 0 || r.Agree || len(r.Disagreements) == 0 || r.Measured == 0 {
 		t.Errorf("got %+v", r)
 	}
 }

@@ -28,8 +28,6 @@ type cluster struct {
 	debs     []string // to install on the nodes
 	progress io.Writer
 	variant  lab.Variant // whose resources the cluster has; "" if they may be incomplete
-	// agentChanged is true if an agent is not that of the package (fixedWait).
-	agentChanged bool
 	// keepalivedVersion is "" until the nodes have keepalived.
 	keepalivedVersion string
 }
@@ -51,7 +49,7 @@ chmod 755 /usr/local/bin/mysql`
 func (c *cluster) start(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()
-	c.lab, c.variant, c.agentChanged, c.keepalivedVersion = nil, "", false, ""
+	c.lab, c.variant, c.keepalivedVersion = nil, "", ""
 	l, err := lab.Start(ctx, lab.Options{State: stateDir, Debs: c.debs, Progress: c.progress, Replace: true, DieWithParent: true})
 	if err != nil {
 		return err
@@ -74,22 +72,18 @@ func (c *cluster) start(ctx context.Context) error {
 }
 
 // setVariant replaces the resources of the cluster by those with the agents of v, Holdfast's or
-// heartbeat's, and waits until the cluster is healthy. If v is a fixedWait, it also changes the wait, and
-// with keepalived it starts that. setVariant also repairs a cluster that has these resources already.
+// heartbeat's, and waits until the cluster is healthy. With keepalived, it also starts that.
+// setVariant also repairs a cluster that has these resources already.
 func (c *cluster) setVariant(ctx context.Context, v lab.Variant) error {
 	ctx, cancel := context.WithTimeout(ctx, changeTimeout)
 	defer cancel()
 	keepsResources := c.variant == lab.Holdfast && v == keepalived // saves a bootstrap
 	c.variant = ""
 	agents := v
-	changed, isWait := findWait(v)
-	if isWait || v == keepalived {
+	if v == keepalived {
 		agents = lab.Holdfast
 	}
 	if err := c.removeKeepalived(ctx); err != nil {
-		return err
-	}
-	if err := c.setAgent(ctx, changed); err != nil {
 		return err
 	}
 	if !keepsResources {
@@ -120,8 +114,7 @@ func variantCommand(v lab.Variant) string {
 	if v == keepalived {
 		return "pcs resource update galera short_wait=false"
 	}
-	changed, _ := findWait(v)
-	return changed.command
+	return ""
 }
 
 // setVariantOrRestart switches the cluster to the agents and settings of v. If this fails, it starts a

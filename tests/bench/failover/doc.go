@@ -3,10 +3,6 @@
 // Galera are the same. Package lab and keepalived.go describe the variants.
 //
 //	failover [--repeat N] [--faults "NAME ..."] [--variants "NAME ..."] [--continue] [--publish]
-//	failover --waits [--repeat N] [--faults "NAME ..."] [--variants "NAME ..."] [--continue]
-//
-// With --waits, it compares our agents with themselves: in each variant, one fixed wait has another
-// value (waits.go).
 //
 // Each repetition is one run of chaos, which injects a fault. The main figure is the interruption of a
 // client that opens a new connection every 10 ms. A client with a persistent connection is measured at

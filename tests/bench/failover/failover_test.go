@@ -34,8 +34,7 @@ func TestPlan(t *testing.T) {
 }
 
 func TestOnlyKeepalivedLacksShortWait(t *testing.T) {
-	waits, _ := waitDefaults()
-	for _, v := range append(allVariants(), waits...) {
+	for _, v := range allVariants() {
 		if command := variantCommand(v); strings.Contains(command, "short_wait=false") != (v == keepalived) {
 			t.Errorf("%s has the command %q", v, command)
 		}

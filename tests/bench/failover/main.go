@@ -43,8 +43,7 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	return lab.ExitOK
 }
 
-// parse parses the command line. Empty lists of faults and variants select the default, which depends
-// on --waits.
+// parse parses the command line. Empty lists of faults and variants select the default.
 func parse(args []string) (options, error) {
 	opts := options{results: failoverResults}
 	flags := flag.NewFlagSet("failover", flag.ContinueOnError)
@@ -52,7 +51,6 @@ func parse(args []string) (options, error) {
 	flags.IntVar(&opts.repeat, "repeat", 5, "")
 	faults := flags.String("faults", "", "")
 	variants := flags.String("variants", "", "")
-	waits := flags.Bool("waits", false, "")
 	flags.BoolVar(&opts.resume, "continue", false, "")
 	flags.BoolVar(&opts.publish, "publish", false, "")
 	if err := flags.Parse(args); err != nil {
@@ -61,16 +59,9 @@ func parse(args []string) (options, error) {
 	if opts.repeat < 1 || flags.NArg() > 0 {
 		return opts, fmt.Errorf("invalid --repeat=%d or unexpected arguments %q; set --repeat to 1 or more, and give only options", opts.repeat, flags.Args())
 	}
-	knownVariants, usualFaults := allVariants(), defaultFaults()
-	if *waits {
-		knownVariants, usualFaults = waitDefaults()
-		opts.results = waitsResults
-		if opts.publish {
-			return opts, errors.New("--publish is only for the comparison with other software, not for --waits")
-		}
-	}
+	knownVariants := allVariants()
 	if opts.faults = strings.Fields(*faults); len(opts.faults) == 0 {
-		opts.faults = usualFaults
+		opts.faults = defaultFaults()
 	}
 	for _, name := range strings.Fields(*variants) {
 		if !slices.Contains(knownVariants, lab.Variant(name)) {
@@ -140,9 +131,6 @@ func measureAll(ctx context.Context, saved results, rows []row, todo []repetitio
 		run, err := c.measure(ctx, r)
 		if err != nil {
 			return rows, err
-		}
-		if _, isWait := findWait(r.variant); isWait {
-			delete(run.Versions, "files-of-holdfast") // the agent may be changed
 		}
 		if r.variant == keepalived {
 			run.Versions["keepalived"] = c.keepalivedVersion

@@ -43,11 +43,8 @@ func newPlan(faults []string, variants []lab.Variant, repeat int) []repetition {
 	return all
 }
 
-// appliesTo reports whether a fault is measured with a variant. A fixedWait has its own faults, and a move by Pacemaker
+// appliesTo reports whether a fault is measured with a variant. A move by Pacemaker
 // does not concern the floating IP of keepalived.
 func appliesTo(fault string, v lab.Variant) bool {
-	if changed, isWait := findWait(v); isWait {
-		return slices.Contains(changed.faults, fault)
-	}
 	return v != keepalived || fault != "planned-move"
 }

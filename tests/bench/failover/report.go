@@ -30,10 +30,7 @@ const (
 // directory with this path has the output of chaos for each one.
 type results string
 
-const (
-	failoverResults results = "build/bench/failover"
-	waitsResults    results = "build/bench/waits"
-)
+const failoverResults results = "build/bench/failover"
 
 // conditionsFile returns the path of the file with the conditions of the repetitions.
 func (p results) conditionsFile() string { return string(p) + "/conditions.json" }
@@ -104,10 +101,8 @@ func variantName(v lab.Variant) string {
 		return "heartbeat, settings of Holdfast"
 	case keepalived:
 		return "keepalived, tuned"
-	case lab.Holdfast:
-		return "Holdfast"
 	default:
-		return "Holdfast, one wait changed"
+		return "Holdfast"
 	}
 }
 

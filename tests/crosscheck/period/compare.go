@@ -7,13 +7,14 @@ import (
 
 	"holdfast/chaos/result"
 	"holdfast/crmbridge/incident"
-	"holdfast/tests/crosscheck/campaign"
 )
 
 const (
-	// Threshold is the option --threshold for chaos watch. It is well below campaign.MinInterruption, so
+	// Threshold is the option --threshold for chaos watch. It is well below minInterruption, so
 	// that an interruption of about that length is measured, and does not count only as recorded.
 	Threshold = 100 * time.Millisecond
+	// minInterruption is the shortest interruption that must be in a record. A commit may take as long without a failure.
+	minInterruption = 250 * time.Millisecond
 	// maxTimeError is the largest difference between the two sources for the same time.
 	maxTimeError = 50 * time.Millisecond
 	// maxSumDifference is the smallest difference between the sums of all interruptions that is a
@@ -50,9 +51,9 @@ type Interruption struct {
 
 // Compare compares the interruptions that chaos watch measured with those that crmbridge recorded.
 // They disagree if one source has an interruption, or a part of one, of more than
-// campaign.MinInterruption that the other source does not have. They also disagree if the sums of
+// minInterruption that the other source does not have. They also disagree if the sums of
 // all interruptions differ by a share of maxSumDifference or more. These sums leave out the interruptions
-// that are below campaign.MinInterruption in both sources, because a slow commit can take as long.
+// that are below minInterruption in both sources, because a slow commit can take as long.
 func Compare(p Period) Report {
 	measured, recorded := p.measuredSpans(), p.recordedSpans()
 	r := Report{Interruptions: []Interruption{}, Disagreements: []string{}}
@@ -62,7 +63,7 @@ func Compare(p Period) Report {
 			Measured: result.Of(s.sumOverlapping(measured)), Recorded: result.Of(s.sumOverlapping(recorded)),
 		}
 		r.Interruptions = append(r.Interruptions, i)
-		if max(i.Measured, i.Recorded).Duration() < campaign.MinInterruption {
+		if max(i.Measured, i.Recorded).Duration() < minInterruption {
 			r.Short.Measured += i.Measured
 			r.Short.Recorded += i.Recorded
 			continue
@@ -72,7 +73,7 @@ func Compare(p Period) Report {
 	}
 	for _, s := range measured {
 		for _, part := range s.subtract(recorded) {
-			if part.length() > campaign.MinInterruption {
+			if part.length() > minInterruption {
 				r.addDisagreement("%s: no record has the measured interruption of %d ms from %s",
 					p.faultBefore(part.to), part.length().Milliseconds(), formatTime(part.from))
 			}
@@ -80,7 +81,7 @@ func Compare(p Period) Report {
 	}
 	for _, s := range recorded {
 		for _, part := range s.subtract(measured) {
-			if part.length() > campaign.MinInterruption+maxTimeError {
+			if part.length() > minInterruption+maxTimeError {
 				r.addDisagreement("%s: chaos did not measure the interruption of %d ms from %s in the records %v",
 					p.faultBefore(part.to), part.length().Milliseconds(), formatTime(part.from), p.recordsOf(part))
 			}

@@ -1,18 +1,19 @@
 // Package period compares the interruptions of a whole period: those that chaos watch measured, and
 // those that crmbridge recorded. [Read] reads the files, and [Compare] compares.
 //
-// Package campaign compares single faults, and also their causes and phases.
+// Package causes checks the causes and the phases of single faults.
 package period
 
 import (
+	"encoding/json"
 	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
 	"time"
 
 	"holdfast/chaos/result"
 	"holdfast/crmbridge/incident"
-	"holdfast/tests/crosscheck/campaign"
 )
 
 // The files in the directory of a period.
@@ -40,12 +41,23 @@ type Period struct {
 func Read(dir string) (Period, error) {
 	var p Period
 	err := errors.Join(
-		campaign.ReadJSON(filepath.Join(dir, MeasuredFile), &p.Measured),
-		campaign.ReadJSON(filepath.Join(dir, RecordsFile), &p.Records),
-		campaign.ReadJSON(filepath.Join(dir, FaultsFile), &p.Faults),
+		readJSON(filepath.Join(dir, MeasuredFile), &p.Measured),
+		readJSON(filepath.Join(dir, RecordsFile), &p.Records),
+		readJSON(filepath.Join(dir, FaultsFile), &p.Faults),
 	)
 	if err == nil && p.Measured.Observed == 0 {
 		err = fmt.Errorf("%s has no measurement: it must be the output of chaos watch --output json", filepath.Join(dir, MeasuredFile))
 	}
 	return p, err
+}
+
+func readJSON(file string, into any) error {
+	content, err := os.ReadFile(file)
+	if err != nil {
+		return err
+	}
+	if err := json.Unmarshal(content, into); err != nil {
+		return fmt.Errorf("read %s: %w", file, err)
+	}
+	return nil
 }

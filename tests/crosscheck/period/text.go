@@ -6,8 +6,6 @@ import (
 	"strings"
 	"text/tabwriter"
 	"time"
-
-	"holdfast/tests/crosscheck/campaign"
 )
 
 // Write prints the sum of all interruptions, a table of them, and at most worst disagreements.
@@ -17,7 +15,7 @@ func (r Report) Write(out io.Writer, worst int) error {
 		r.Measured.Duration().Seconds(), r.Recorded.Duration().Seconds(), 100*r.Difference)
 	if r.Short != (Sums{}) {
 		fmt.Fprintf(text, "The sums leave out the interruptions below %d ms: %.3f s measured, %.3f s recorded.\n\n",
-			campaign.MinInterruption.Milliseconds(), r.Short.Measured.Duration().Seconds(), r.Short.Recorded.Duration().Seconds())
+			minInterruption.Milliseconds(), r.Short.Measured.Duration().Seconds(), r.Short.Recorded.Duration().Seconds())
 	}
 	w := tabwriter.NewWriter(text, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(w, "BEGIN (UTC)\tMEASURED (MS)\tRECORDED (MS)\tDIFFERENCE (MS)\tFAULT\tRECORDS")

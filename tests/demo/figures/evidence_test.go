@@ -61,7 +61,7 @@ func newCampaign(t *testing.T, times int) string {
 		}
 		write(fmt.Sprintf("repetitions/power-cut-%d.json.gz", i+1), zipped.String())
 	}
-	for _, name := range []string{"index.html", "log.txt", "differences.txt", "pcs-config.txt", "pcs-status.txt", "bridge/1/failovers.txt", "bridge/2/failovers.txt", "ledger.jsonl"} {
+	for _, name := range []string{"index.html", "log.txt", "verdicts.txt", "pcs-config.txt", "pcs-status.txt", "bridge/1/failovers.txt", "bridge/2/failovers.txt", "ledger.jsonl"} {
 		write(name, "of "+name+"\n")
 	}
 	return dir

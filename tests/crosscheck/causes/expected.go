@@ -1,20 +1,17 @@
-package campaign
+package causes
 
 import (
 	"slices"
 	"strings"
-	"time"
 
 	"holdfast/crmbridge/incident"
 )
 
 // expectation is what crmbridge should record for a fault of the catalogue.
 type expectation struct {
-	causes      []incident.CauseKind // any of them is right
-	otherCauses []incident.CauseKind // of further records that the fault may cause
-	planned     bool
-	// targetsLost means that the cluster loses the targets. They need not record the fault, and may
-	// record that they lost the other nodes.
+	causes  []incident.CauseKind // any of them is right
+	planned bool
+	// targetsLost means that the cluster loses the targets. They need not record the fault.
 	targetsLost bool
 	// repairedLocally means that the agent repairs the fault without Pacemaker, so that only the
 	// targets can record it.
@@ -27,37 +24,22 @@ type expectation struct {
 	recordOptional bool
 	// onlyClientsNotice: see [OnlyClientsNotice].
 	onlyClientsNotice bool
-	// interruptsAtOnce means that the service is interrupted as soon as the fault takes effect. So
-	// the last answer to a client shows when that was, if no node reported it.
-	interruptsAtOnce bool
-	// tolerance replaces a smaller Limits.Difference, if no event has the exact times.
-	tolerance time.Duration
 }
-
-// fitnessTolerance is the accepted error of the times that the agent estimates from its samples of a running server.
-const fitnessTolerance = 500 * time.Millisecond
 
 // expectations returns what crmbridge should record for each fault of the catalogue, by name. For a
 // fault X-other, the entry X applies. A test checks that no fault is missing.
 func expectations() map[string]expectation {
 	type causes = []incident.CauseKind
-	nodeLost := expectation{
-		causes: causes{incident.NodeLost}, otherCauses: causes{incident.NodeReturned}, targetsLost: true, interruptsAtOnce: true,
-	}
-	isolated := nodeLost
-	// A node that is fenced before it loses quorum only records that its service was down.
-	isolated.otherCauses = causes{incident.NodeReturned, incident.QuorumLoss, incident.ServiceUnseen}
-	oneDirection := isolated
+	nodeLost := expectation{causes: causes{incident.NodeLost}, targetsLost: true}
+	oneDirection := nodeLost
 	oneDirection.anyNode = true
 	// Whether Pacemaker loses a node in a short fault depends on the timeouts of Corosync.
-	tolerated := isolated
+	tolerated := nodeLost
 	tolerated.causes = causes{incident.NodeLost, incident.DatabaseUnfit, incident.DatabaseHung}
 	toleratedOnAll := tolerated
 	// A short outage can end before an agent or Corosync reports it.
 	toleratedOnAll.causes = append(slices.Clone(tolerated.causes), incident.QuorumLoss, incident.ClusterStalled, incident.ServiceUnseen)
 	toleratedOnAll.anyNode = true
-	servesUntilFenced := nodeLost
-	servesUntilFenced.interruptsAtOnce = false
 	diskFault := expectation{causes: causes{incident.DatabaseUnfit, incident.DatabaseFailed, incident.DatabaseHung, incident.DatabaseDied}}
 	// When the disk works again, the server processes the writes that it received meanwhile. Until then,
 	// Galera's flow control stops the writes on all nodes. The agents report only a long stall.
@@ -67,59 +49,54 @@ func expectations() map[string]expectation {
 	// The node with the floating IP can report flow control before the slow node reports itself. A stall that
 	// ends before that node reports it is in no record.
 	fallsBehind := expectation{
-		causes: causes{incident.DatabaseUnfit, incident.DatabaseHung, incident.ClusterStalled}, onlyClientsNotice: true, tolerance: fitnessTolerance,
+		causes: causes{incident.DatabaseUnfit, incident.DatabaseHung, incident.ClusterStalled}, onlyClientsNotice: true,
 	}
-	serverDied := expectation{causes: causes{incident.DatabaseDied}, interruptsAtOnce: true}
-	standby := expectation{causes: causes{incident.NodeStandby}, otherCauses: causes{incident.StandbyOver}, planned: true}
+	serverDied := expectation{causes: causes{incident.DatabaseDied}}
+	standby := expectation{causes: causes{incident.NodeStandby}, planned: true}
 	return map[string]expectation{
 		"database-kill": serverDied,
-		"database-hang": {causes: causes{incident.DatabaseHung}, interruptsAtOnce: true},
+		"database-hang": {causes: causes{incident.DatabaseHung}},
 		// Pacemaker's monitor may run while the server is stopping.
 		"database-stop":      {causes: causes{incident.DatabaseDied, incident.DatabaseFailed}},
 		"power-cut":          nodeLost,
 		"kernel-crash":       nodeLost,
 		"machine-freeze":     nodeLost,
-		"cable-out":          isolated,
-		"cut-off-from-peers": isolated,
+		"cable-out":          nodeLost,
+		"cut-off-from-peers": nodeLost,
 		"one-way-deaf":       oneDirection,
 		"one-way-mute":       oneDirection,
 		"machine-pause":      tolerated,
 		"network-outage":     toleratedOnAll,
 		"cable-flapping":     toleratedOnAll,
-		"address-deleted":    {causes: causes{incident.AddressLost}, repairedLocally: true, interruptsAtOnce: true},
-		"corosync-kill":      servesUntilFenced,
+		"address-deleted":    {causes: causes{incident.AddressLost}, repairedLocally: true},
+		"corosync-kill":      nodeLost,
 		"pacemakerd-kill":    {recordOptional: true},
 		"disk-full":          diskFault,
 		"disk-stalled":       diskStalled,
 		"disk-throttled":     fallsBehind,
 		"slow-node":          fallsBehind,
-		"read-lock":          {causes: causes{incident.DatabaseUnfit}, tolerance: fitnessTolerance},
-		"planned-move": {
-			causes: causes{incident.ResourceMoved}, otherCauses: causes{incident.ConstraintLifted}, planned: true, anyNode: true,
-		},
-		"queries-rejected": {causes: causes{incident.DatabaseUnfit}, tolerance: fitnessTolerance},
-		// A fault in several steps takes effect with the first one.
+		"read-lock":          {causes: causes{incident.DatabaseUnfit}},
+		"planned-move":       {causes: causes{incident.ResourceMoved}, planned: true, anyNode: true},
+		"queries-rejected":   {causes: causes{incident.DatabaseUnfit}},
+		// The record is that of the first step.
 		"move-to-lagging-node": {
-			causes: causes{incident.DatabaseUnfit}, otherCauses: causes{incident.ResourceMoved, incident.ConstraintLifted},
-			onlyClientsNotice: true, tolerance: fitnessTolerance,
+			causes:            causes{incident.DatabaseUnfit},
+			onlyClientsNotice: true,
 		},
-		"lagging-successor": {
-			causes: standby.causes, planned: true,
-			otherCauses: causes{incident.StandbyOver, incident.DatabaseUnfit, incident.ResourceMoved, incident.ConstraintLifted},
-		},
-		"corosync-hang-unfenced": servesUntilFenced,
+		"lagging-successor":      {causes: standby.causes, planned: true},
+		"corosync-hang-unfenced": nodeLost,
 		"standby":                standby,
 		"rolling-restart":        standby,
 		"second-fault":           serverDied,
 		"all-databases-kill":     serverDied,
 		"two-nodes-power-cut": {
-			causes: causes{incident.QuorumLoss, incident.NodeLost}, otherCauses: causes{incident.NodeReturned},
-			targetsLost: true, anyNode: true, interruptsAtOnce: true,
+			causes:      causes{incident.QuorumLoss, incident.NodeLost},
+			targetsLost: true, anyNode: true,
 		},
 		// All nodes are lost. They record it when they have booted again.
 		"all-power-cut": {
-			causes: causes{incident.ClusterLost}, otherCauses: causes{incident.NodeReturned, incident.NodeLost, incident.QuorumLoss},
-			targetsLost: true, anyNode: true, interruptsAtOnce: true,
+			causes:      causes{incident.ClusterLost},
+			targetsLost: true, anyNode: true,
 		},
 	}
 }
@@ -149,17 +126,13 @@ func (e expectation) matches(r incident.Record, targets []string) bool {
 	return slices.Contains(e.causes, r.Cause.Kind) && (anyNode || slices.Contains(targets, r.Cause.Node))
 }
 
-// explains reports whether a fault on the targets can be the reason for a record. This is the
-// record of the fault itself, or of an expected consequence (otherCauses, targetsLost).
-func (e expectation) explains(r incident.Record, targets []string) bool {
-	if slices.Contains(e.otherCauses, r.Cause.Kind) || e.matches(r, targets) {
-		return true
+// observers returns the nodes that must record a fault on the targets.
+func (e expectation) observers(nodes, targets []string) []string {
+	switch {
+	case e.repairedLocally:
+		return targets
+	case e.targetsLost:
+		return without(nodes, targets)
 	}
-	// An isolated node records that it lost the others.
-	return e.targetsLost && r.Cause.Kind == incident.NodeLost && isSubset(r.Observers, targets)
-}
-
-// isSubset reports whether all elements of subset are in set.
-func isSubset(subset, set []string) bool {
-	return !slices.ContainsFunc(subset, func(s string) bool { return !slices.Contains(set, s) })
+	return nodes
 }
