@@ -173,11 +173,11 @@ build/s3/bin/minio:
 	@packaging/preflight s3
 	HOME=$(CURDIR)/build micromamba create --yes --quiet --root-prefix $(CURDIR)/build/mamba --prefix $(CURDIR)/build/s3 \
 	  --override-channels --channel conda-forge minio-server restic=0.18
-# Use a backup store on MinIO, with the restic of this machine and with that of conda-forge; SNAPSHOTS=26000.
+# Use a backup store on MinIO, with the restic of this machine and with that of conda-forge; SNAPSHOTS=26000 is a month of archives.
 s3-test: build/s3/bin/minio
 	@packaging/preflight s3
 	for path in "$$PATH:$(CURDIR)/$(<D)" "$(CURDIR)/$(<D):$$PATH"; do
-	  PATH=$$path go test -tags s3 -count=1 -timeout 1h -parallel 8 -run '^TestS3' -v ./backup/store
+	  SNAPSHOTS=$(or $(SNAPSHOTS),800) PATH=$$path go test -tags s3 -count=1 -timeout 1h -parallel 8 -run '^TestS3' -v ./backup/store
 	done
 
 # Debian 12 has old drivers, so they come from npm, from conda-forge, and from a root file system of Debian 13.

@@ -30,14 +30,11 @@ const (
 	clientsInterval = 50 * time.Millisecond
 )
 
-// testClients injects all single faults and planned moves while the example clients and a naive
+// testClients injects single faults and a planned move while the example clients and a naive
 // client write. It writes a table with the errors and the longest wait of each client. The
 // environment variable FAULTS selects other faults.
 func testClients(t *testing.T) {
-	faults := strings.Fields(os.Getenv("FAULTS"))
-	if len(faults) == 0 {
-		faults = fault.Names(fault.SingleFaults())
-	}
+	faults := testFaults(fault.SingleFaults(), "database-kill database-hang power-cut planned-move")
 	commands, err := clients.Compile(t.Context(), "../../packaging/clients", t.TempDir())
 	if err != nil {
 		t.Fatal(err)

@@ -22,16 +22,16 @@ const (
 // testCrmbridgeClients runs on a node the tests of crmbridge that need a real Pacemaker, Corosync
 // and systemd.
 func testCrmbridgeClients(t *testing.T, f *fixture) {
-	f.installNodeTest(t, "unit", unitTest)
+	f.installNodeTest(t, "crmbridge/unit", unitTest)
 	t.Log(f.run(t, "db1", unitTest, "-test.v", "-test.run", "^TestNode"))
-	f.installNodeTest(t, "pacemaker", pacemakerTest)
+	f.installNodeTest(t, "internal/system/pacemaker/ipc", pacemakerTest)
 	f.runPacemakerTest(t, "db3", "connected by shared memory", pacemakerTest, "-test.v", "-test.run", "^TestNode")
 }
 
 // testSocketTransport runs the tests of Pacemaker's client library as the user hacluster, and with
 // sockets instead of shared memory. An administrator may choose sockets if /dev/shm is small.
 func testSocketTransport(t *testing.T, f *fixture) {
-	f.installNodeTest(t, "pacemaker", pacemakerTest)
+	f.installNodeTest(t, "internal/system/pacemaker/ipc", pacemakerTest)
 	f.runPacemakerTest(t, "db1", "connected by shared memory", "setpriv", "--reuid=hacluster", "--regid=haclient", "--clear-groups",
 		"env", "--chdir=/tmp", pacemakerTest, "-test.v", "-test.run", "^TestNode(CIB|FencerAnswers|Quorum|Large)")
 	f.changeNode(t, "db2", "echo PCMK_ipc_type=socket >> /etc/default/pacemaker && systemctl restart pacemaker", "sed -i /^PCMK_ipc_type=socket/d /etc/default/pacemaker")
@@ -58,11 +58,11 @@ func (f *fixture) runPacemakerTest(t *testing.T, node, transport string, command
 	f.waitHealthy(t, node)
 }
 
-// installNodeTest builds the test program of a package of crmbridge, and copies it to all nodes. to
+// installNodeTest builds the test program of a package, and copies it to all nodes. to
 // is its path there.
 func (f *fixture) installNodeTest(t *testing.T, packageName, to string) {
 	t.Helper()
-	f.installProgram(t, buildNodeTest(t, "lab", "holdfast/crmbridge/"+packageName), to)
+	f.installProgram(t, buildNodeTest(t, "lab", "holdfast/"+packageName), to)
 }
 
 // buildNodeTest builds the test program of a package for the nodes, and returns its path.

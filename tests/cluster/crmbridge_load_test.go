@@ -30,7 +30,7 @@ const (
 // loadResult is the published result of testCrmbridgeUnderLoad.
 const loadResult = `%s
 
-A CIB with 1,000 resources is changed 20,000 times. Meanwhile, one of the three crmbridge daemons is suspended, and a
+A CIB with 1,000 resources is changed for %v. Meanwhile, one of the three crmbridge daemons is suspended, and a
 server is killed. The memory is the resident memory of the largest daemon.
 
 figure                                     value     limit
@@ -40,21 +40,22 @@ memory after the changes                %5.1f MiB  %4d MiB
 error of the recorded interruption      %5.2f s    %4.0f s
 `
 
-// testCrmbridgeUnderLoad changes a CIB with 1,000 resources 20,000 times. Meanwhile, it suspends
+// testCrmbridgeUnderLoad changes a CIB with 1,000 resources for 5 minutes, or for DURATION. Meanwhile, it suspends
 // the crmbridge daemon on one node until Pacemaker disconnects it, and kills a server. The daemons
 // must use little memory, report the gap, and record the failover.
 func testCrmbridgeUnderLoad(t *testing.T) {
+	duration := testDuration(t, 5*time.Minute)
 	f := startLab(t)
 	f.installCrmbridge(t)
-	f.installNodeTest(t, "pacemaker", pacemakerTest)
+	f.installNodeTest(t, "internal/system/pacemaker/ipc", pacemakerTest)
 	f.waitHealthy(t, "db1")
 	f.createThousandResources(t)
 	suspended := "db2"
 	last := f.countEvents(t, suspended)
 	_, before := f.memoryUsage(t)
 	begin := time.Now()
-	// Pacemaker needs up to 0.3 s for each change on a busy machine.
-	load := exec.CommandContext(t.Context(), f.labctl, "--state", f.State(), "exec", "db1", "--", pacemakerTest, "-test.v", "-test.timeout=2h", "-test.run", "^TestStormOfDiffs$")
+	load := exec.CommandContext(t.Context(), f.labctl, "--state", f.State(), "exec", "db1", "--",
+		"env", fmt.Sprint("STORM_TIME=", duration), pacemakerTest, "-test.v", "-test.run", "^TestStormOfDiffs$")
 	var out strings.Builder
 	load.Stdout, load.Stderr = &out, &out
 	if err := load.Start(); err != nil {
@@ -80,7 +81,8 @@ func testCrmbridgeUnderLoad(t *testing.T) {
 	if after > maxMemoryAfterLoad {
 		t.Errorf("after the load, a crmbridge daemon uses %.1f MiB, want at most %d MiB", after, maxMemoryAfterLoad)
 	}
-	saveResult(t, "load.txt", fmt.Sprintf(loadResult, f.measuredWith(t), before, highest, after, maxMemoryAfterLoad, difference.Seconds(), maxErrorUnderLoad.Seconds()))
+	saveResult(t, "load.txt", fmt.Sprintf(loadResult, f.measuredWith(t), duration,
+		before, highest, after, maxMemoryAfterLoad, difference.Seconds(), maxErrorUnderLoad.Seconds()))
 }
 
 // checkRecordTimes waits until each node has a record of the killed server on victim, and compares

@@ -7,9 +7,6 @@ import (
 	"time"
 )
 
-// quietTime is the time with only normal load after each disturbance of testNoFalseAlarms.
-const quietTime = 2 * time.Minute
-
 // disturbance is something that happens in a healthy cluster, and that must not count as a failure.
 type disturbance struct {
 	name string
@@ -39,22 +36,22 @@ func disturbances() []disturbance {
 	}
 }
 
-// testNoFalseAlarms runs a cluster with normal load for an hour, or for the time in the environment
-// variable DURATION, and causes one disturbance after another. Pacemaker must count no failure, and no
+// testNoFalseAlarms runs a cluster with normal load, and causes each disturbance once, or in turn for the time in the
+// environment variable DURATION. Pacemaker must count no failure, and no
 // floating IP or server may stop or move without a request.
 func testNoFalseAlarms(t *testing.T) {
-	duration := testDuration(t, time.Hour)
+	duration := testDuration(t, 0)
 	f := startLab(t)
 	f.client = f.startClient(t, "--limit", (duration + time.Hour).String())
 	defer f.stopClient(t)
 	f.measurePlannedMove(t)
 	all := disturbances()
-	for n, begin := 0, time.Now(); time.Since(begin) < duration; n++ {
+	for n, begin := 0, time.Now(); n < len(all) || time.Since(begin) < duration; n++ {
 		f.checkNoFalseAlarm(t, all[n%len(all)])
 	}
 }
 
-// checkNoFalseAlarm causes a disturbance and waits for quietTime. It fails the test if the client
+// checkNoFalseAlarm causes a disturbance and waits with only normal load. It fails the test if the client
 // was interrupted for much longer than by a planned move or by the disturbance itself, if the
 // floating IP has moved, if a server was restarted, or if Pacemaker has counted a failure. It also
 // fails if a server has joined or left the Galera cluster; if the disturbance restarts a server,
@@ -70,7 +67,7 @@ func (f *fixture) checkNoFalseAlarm(t *testing.T, d disturbance) {
 	if d.restarts {
 		servers[others[0]], members = f.serverStartIDs(t)[others[0]], f.membershipID(t, holder)
 	}
-	time.Sleep(quietTime)
+	time.Sleep(byLength(30*time.Second, 2*time.Minute)) // each monitor runs again in this time
 	when := "after " + d.name
 	if d.delaysWrites {
 		f.checkInterruptionAgainst(t, when, begin, 0, took, d.name)

@@ -123,7 +123,7 @@ func restartAllServers(t *testing.T, f *fixture) {
 	}
 }
 
-// testProxyFaults lets chaos inject each single fault and planned move once, or those in FAULTS, while clients book
+// testProxyFaults lets chaos inject some single faults, or those in FAULTS, while clients book
 // payments through the proxy. Each payment must be booked once. The clients may only get conflicts with each other, and
 // the answer of a server whose disk is full.
 func testProxyFaults(t *testing.T) {
@@ -135,10 +135,14 @@ func testProxyFaults(t *testing.T) {
 // checkFaultsBehindProxy is testProxyFaults for a running proxy with metrics.
 func (f *fixture) checkFaultsBehindProxy(t *testing.T) {
 	t.Helper()
-	faults := cmp.Or(os.Getenv("FAULTS"), strings.Join(fault.Names(fault.SingleFaults()), " "))
+	// The other tests of the proxy have kills, power cuts and planned moves.
+	usual := "database-hang cut-off-from-peers machine-pause disk-full"
+	if f.IsRouted() {
+		usual = "database-hang machine-freeze disk-stalled standby"
+	}
 	alone, rivals := f.startPayments(t, "golang", 1), f.startPayments(t, "golang", 2)
 	chaos := newChaosDir(t, f)
-	for name := range strings.FieldsSeq(faults) {
+	for _, name := range testFaults(fault.SingleFaults(), usual) {
 		begin := time.Now()
 		// chaos only injects the fault and waits for the recovery, so its own clients can be slow.
 		if err := chaos.injectFaults(t, f, "chaos run "+name+" --inserts-only --interval 200ms --direct 1s --sample 200ms --arp 100ms --timeout 2s --threshold 2s"); err != nil {

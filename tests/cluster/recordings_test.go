@@ -31,7 +31,7 @@ const crmbridgePath = "/usr/local/bin/crmbridge"
 //	go test -tags lab,record -run TestWriteRecordings ./tests/cluster
 func TestWriteRecordings(t *testing.T) {
 	f := startLab(t)
-	f.installNodeTest(t, "pacemaker", pacemakerTest)
+	f.installNodeTest(t, "internal/system/pacemaker/ipc", pacemakerTest)
 	f.installCrmbridgeProgram(t)
 	for _, s := range []struct {
 		name  string

@@ -47,7 +47,7 @@ func testRandomRestores(t *testing.T, f *fixture) {
 	f.runBackupCommand(t, others[0], "run", "--here", "--now")
 
 	// The backup after each round; the last round has none. A node cannot continue the backup of another.
-	backups := [][]string{{others[0]}, {others[1]}, {others[1]}, {others[random.IntN(2)], "--full"}}
+	backups := [][]string{{others[0]}, {others[1]}, {others[1]}, {others[random.IntN(2)], "--full"}}[:byLength(2, 4)]
 	const scripts, actions = 8, 20 // of a round, and of a script
 	var points []dumpedPoint
 	for round := range len(backups) + 1 {
@@ -67,7 +67,7 @@ func testRandomRestores(t *testing.T, f *fixture) {
 			f.backUpWithReplay(t, backups[round][0], backups[round][1:]...)
 		}
 	}
-	f.checkBackups(t, holder, "full", "incremental", "full", "incremental", "full")
+	f.checkBackups(t, holder, []string{"full", "incremental", "full", "incremental", "full"}[:len(backups)+1]...)
 
 	for _, p := range points {
 		f.checkRestoredFiles(t, others[random.IntN(2)], p)

@@ -21,10 +21,10 @@ func shortWaitCases() []routineCase {
 	}
 }
 
-// testKilledServers kills a server 50 times while a client writes, in turn with and without the floating IP.
+// testKilledServers kills a server 6 times, or 50 times in a long run, in turn with and without the floating IP. A client writes.
 // It needs the default timeouts, and so the whole machine.
 func testKilledServers(t *testing.T) {
-	const rounds = 50
+	rounds := byLength(6, 50)
 	f := newRoutineFixture(t, 1)
 	f.client = f.startClient(t, "--interval", "10ms", "--limit", "2h")
 	defer f.stopClient(t)

@@ -10,10 +10,10 @@ import (
 	"holdfast/tests/lab"
 )
 
-// testSysbench saturates the cores with sysbench for 15 minutes, or for DURATION. The floating IP must not move, and no
+// testSysbench saturates the cores with sysbench for 3 minutes, or for DURATION. The floating IP must not move, and no
 // server may restart.
 func testSysbench(t *testing.T) {
-	duration := testDuration(t, 15*time.Minute)
+	duration := testDuration(t, 3*time.Minute)
 	f := startLab(t)
 	sysbench := func(args ...string) {
 		args = append([]string{

@@ -50,7 +50,7 @@ func table() []row {
 		rows = append(rows, row{Name: c.name, Tier: tier, Kind: suite.Routine, Test: func(t *testing.T, f *fixture) { f.runCase(t, c) }})
 	}
 	return append(rows,
-		alone("thorough", long, goTest("-tags", "thorough", "./agents/galera", "./crmbridge/incident", "./cluster/change")),
+		alone("thorough", suite.ByName, goTest("-tags", "thorough", "./agents/galera", "./crmbridge/incident", "./cluster/change")),
 		alone("lab", long, goTest("-tags", "lab", "./tests/lab/...")),
 		alone("conformance-deb", long, command("make", "conformance-deb")),
 		alone("repository", long, command("make", "repository-test")),

@@ -15,7 +15,7 @@ type Tier int
 const (
 	Quick  Tier = iota // make test
 	Long               // make test-all
-	ByName             // only if ONLY names the test, because it disturbs this machine
+	ByName             // only if ONLY names the test, because it takes too long or disturbs this machine
 )
 
 // Kind states what a test needs. In ONLY, a kind stands for all its tests.

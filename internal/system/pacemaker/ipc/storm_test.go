@@ -5,6 +5,7 @@ package ipc
 import (
 	"context"
 	"fmt"
+	"os"
 	"strconv"
 	"testing"
 	"time"
@@ -14,16 +15,20 @@ import (
 	"holdfast/internal/system/qb"
 )
 
-// TestStormOfDiffs writes 20,000 pending probes of the resources of tests/cluster to the CIB, so
+// TestStormOfDiffs writes pending probes of the resources of tests/cluster to the CIB for STORM_TIME, so
 // that the CIB managers send as many patches. Pacemaker's controller ignores pending probes. After
 // each result it would run the scheduler, which takes longer than a change, and the CIB manager
 // would disconnect the controller. pacemakerd restarts an overloaded CIB manager, so the test
 // connects again after an error.
 func TestStormOfDiffs(t *testing.T) {
-	const diffs = 20_000
+	duration, err := time.ParseDuration(os.Getenv("STORM_TIME"))
+	if err != nil {
+		t.Fatalf("STORM_TIME: %v", err)
+	}
 	c := client{conn: dialWhenRunning(t, ServiceCIBWrite)}
-	begin, failed := time.Now(), 0
-	for i := range diffs {
+	begin, diffs, failed := time.Now(), 0, 0
+	for i := 0; time.Since(begin) < duration; i++ {
+		diffs++
 		if i%1000 == 0 {
 			t.Logf("%d after %v", i, time.Since(begin).Round(time.Second))
 		}
@@ -35,12 +40,12 @@ func TestStormOfDiffs(t *testing.T) {
 		if err != nil || answer.SelectAttrValue("cib_rc", "0") != "0" {
 			failed++
 		}
-		if failed > diffs/100 {
-			t.Fatalf("more than 1 %% of the changes failed, the last one was change %d", i)
-		}
+	}
+	if failed > diffs/100 {
+		t.Errorf("more than 1 %% of the changes failed")
 	}
 	took := time.Since(begin)
-	t.Logf("%d changes in %v, %.0f a second; %d failed", diffs, took.Round(time.Second), diffs/took.Seconds(), failed)
+	t.Logf("%d changes in %v, %.0f a second; %d failed", diffs, took.Round(time.Second), float64(diffs)/took.Seconds(), failed)
 }
 
 // dialWhenRunning connects to a service as soon as its daemon accepts connections.
