@@ -37,6 +37,7 @@ func testSocketTransport(t *testing.T, f *fixture) {
 	f.changeNode(t, "db2", "echo PCMK_ipc_type=socket >> /etc/default/pacemaker && systemctl restart pacemaker", "sed -i /^PCMK_ipc_type=socket/d /etc/default/pacemaker")
 	f.waitHealthy(t, "db1")
 	f.runPacemakerTest(t, "db2", "connected by socket", pacemakerTest, "-test.v", "-test.run", "^TestNode")
+	f.undoAllChanges(t)
 }
 
 // runPacemakerTest runs the tests of Pacemaker's client library on a node. command is their command

@@ -91,6 +91,7 @@ func testClusterStatus(t *testing.T, f *fixture) {
 	f.run(t, others[1], "pcs", "cluster", "start")
 	f.run(t, node, "pcs", "node", "unstandby", others[1])
 	f.waitClusterStatus(t, node, verdict.OK, "would survive")
+	f.undoAllChanges(t)
 }
 
 // checkDatabaseFindings causes several problems at once. check on node must find each, but only while it exists.
@@ -184,6 +185,7 @@ func testUpgradeAll(t *testing.T, f *fixture) {
 	}
 	f.run(t, others[1], "test", "!", "-e", "/run/reboot-required")
 	f.runAction(t, others[1], false, "upgrade", "--all")
+	f.undoAllChanges(t)
 }
 
 // offerOwnPackage offers all nodes a higher version of the package holdfast-cluster.

@@ -126,6 +126,7 @@ func testDroppedTable(t *testing.T, f *fixture) {
 	f.checkExit(t, node, 1, "holdfast-backup restore table shop.orders --as doubtful", "1 GTID is in no binary log", "--accept-loss")
 	f.checkExit(t, node, 0, "holdfast-backup restore table shop.orders --as doubtful --accept-loss", "WARNING: 1 GTID", "an incomplete state")
 	f.runSQL(t, node, "DROP DATABASE shop")
+	f.undoAllChanges(t)
 }
 
 // checkFailedBackup fails the test unless a shell script with a backup fails with one sentence that
@@ -206,6 +207,7 @@ func testFailedBackups(t *testing.T, f *fixture) {
 	for _, id := range proven {
 		f.runBackupCommand(t, node, "verify", id)
 	}
+	f.undoAllChanges(t)
 }
 
 // resticInThePast replaces restic. Its snapshots look as if they were made DAYS days ago.
@@ -236,6 +238,7 @@ func testRetention(t *testing.T, f *fixture) {
 	}
 	f.runBackupCommand(t, node, "restic", "check", "--check-unused")
 	f.runBackupCommand(t, node, "verify", made[1])
+	f.undoAllChanges(t)
 }
 
 // killRestore runs a command of holdfast-backup, and kills it when its restore has reached a step. If the
@@ -292,4 +295,5 @@ func testRestoredNode(t *testing.T, f *fixture) {
 		f.checkOldData(t, node)
 	}
 	f.run(t, node, "sh", "-ec", "rm -r /var/lib/mysql/.holdfast-backup.sst/* /var/lib/mysql-binlog.restored-*")
+	f.undoAllChanges(t)
 }

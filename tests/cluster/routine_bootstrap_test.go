@@ -238,6 +238,7 @@ func testForeignData(t *testing.T, f *fixture) {
 	f.waitService(t, "db1", "without db3")
 	f.waitFailureReason(t, "db1", "db3", "db3 has data of another cluster .*; to join with an SST, move the files out of /var/lib/mysql")
 	f.run(t, "db3", "test", "-d", "/var/lib/mysql/foreign_data")
+	f.undoInStandby(t, "db3")
 }
 
 // testChosenNode kills all servers and damages the data of one. Then the operator chooses the node
@@ -253,6 +254,7 @@ func testChosenNode(t *testing.T, f *fixture) {
 	f.run(t, holder, "crm_attribute", "-N", holder, "-l", "reboot", "-n", "master-galera", "-v", "100")
 	f.waitPromoted(t, holder, holder, others[1])
 	f.waitService(t, holder, "after "+holder+" was chosen")
+	f.undoAllChanges(t)
 }
 
 // testChosenNodeWithOldData chooses db3, whose server stopped first, to bootstrap. db1 and db2 have
@@ -273,6 +275,7 @@ func testChosenNodeWithOldData(t *testing.T, f *fixture) {
 	f.run(t, "db1", "pcs", "resource", "enable", "vip")
 	f.waitHealthy(t, "db1")
 	f.waitSynced(t)
+	f.undoAllChanges(t)
 }
 
 // testManualServer starts the server of db3 by hand while Pacemaker has stopped the resource there. Both sides
@@ -308,6 +311,7 @@ func testManualServer(t *testing.T, f *fixture) {
 		}
 	}
 	f.runSQL(t, "db1", "DROP DATABASE manual_db3")
+	f.undoAllChanges(t)
 }
 
 // lastCommitted returns the sequence number of the last transaction on a node. Its server must run.

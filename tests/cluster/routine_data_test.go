@@ -68,6 +68,7 @@ func testUnmountedVolume(t *testing.T, f *fixture) {
 		return slices.Contains(s.Promoted(), "db3") || len(s.Reasons("db3")) > 0
 	})
 	f.waitService(t, "db1", "with an unmounted volume on db3")
+	f.undoInStandby(t, "db3")
 }
 
 // testDatadirInOptionFile changes the data directory in an option file of a server. The server must
@@ -84,6 +85,7 @@ func testDatadirInOptionFile(t *testing.T, f *fixture) {
 	if dir := f.runSQL(t, "db3", "SELECT @@datadir"); strings.TrimRight(dir, "/") != "/srv/routine-data" {
 		t.Errorf("the server on db3 uses %s, want /srv/routine-data as in its option file", dir)
 	}
+	f.undoInStandby(t, "db3")
 }
 
 // testBindAddress configures the server of db3 to listen only on the address of the node. It must

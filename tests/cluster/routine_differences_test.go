@@ -129,7 +129,7 @@ INSERT INTO t (id) VALUES (1);`, cluster, "--host="+lab.FloatingIP, "--host="+ot
 	defer func() { f.timeout /= 2 }()
 	f.waitVerdicts(t, others[0], "ok", "would survive")
 	checkMatches(t, f.checkEqualDumps(t, "app"), "`x` int")
-	f.runSQL(t, "db1", "DROP DATABASE app; DROP USER app, reader")
+	f.runSQL(t, "db1", "DROP DATABASE app; DROP USER app, reader; "+createItems) // for the next cases
 	f.undoAllChanges(t)
 }
 

@@ -73,6 +73,7 @@ func testMoveFromFullServer(t *testing.T, f *fixture) {
 		t.Errorf("the counter is %s: a statement of the old node overwrote the acknowledged value 2", got)
 	}
 	f.checkNoFailedActions(t)
+	f.undoAllChanges(t)
 }
 
 // loseHolder stops the Corosync of the holder while no node can be fenced, and waits until Pacemaker has started the floating
@@ -124,6 +125,7 @@ func (f *fixture) fenceLostHolder(t *testing.T, holder, next string) {
 	if got := f.waitCalm(t, vip); got != next {
 		t.Errorf("the address is on %s, want %s", got, next)
 	}
+	f.undoChanges(t, holder)
 }
 
 func testUnfencedHolder(t *testing.T, f *fixture) {

@@ -136,6 +136,7 @@ func (f *fixture) upgradePackages(t *testing.T, script string) {
 	for _, node := range lab.NodeNames() {
 		f.checkPackagesUpgraded(t, node)
 	}
+	f.undoAllChanges(t)
 }
 
 // testRollingRestart changes an option of all servers, and restarts them with the commands of the
@@ -216,6 +217,7 @@ func testInterruptedUpgrade(t *testing.T, f *fixture) {
 	// The other nodes are not upgraded. Without the attribute, the next upgrade starts from the
 	// beginning.
 	f.run(t, node, "crm_attribute", "--node", node, "--name", "holdfast-upgrade", "--delete")
+	f.undoAllChanges(t)
 }
 
 // testCheckFindings causes several problems, one after another. holdfast-cluster check must find
@@ -288,6 +290,7 @@ func testFirewall(t *testing.T, f *fixture) {
 			t.Errorf("a client connects to %s port %s of db1 with exit status %d, want %d: %v", port.protocol, port.number, got, port.want, err)
 		}
 	}
+	f.undoAllChanges(t)
 }
 
 // testHandbook runs the commands of the handbook in their order, except the installation. After each

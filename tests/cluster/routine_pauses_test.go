@@ -128,6 +128,7 @@ func testShortOutages(t *testing.T, f *fixture, cutNetwork func(*testing.T, time
 		f.checkLastStarts(t, name, starts)
 	}
 	f.setReaders(t)
+	f.undoAllChanges(t)
 }
 
 func testShortPauses(t *testing.T, f *fixture) {

@@ -135,6 +135,7 @@ func testUnreachableFenceDevice(t *testing.T, f *fixture) {
 	}
 	f.waitService(t, others[0], "after the fence device was reachable again")
 	f.waitPromoted(t, others[0], lab.NodeNames()...)
+	f.undoChanges(t, holder)
 }
 
 // testFrozenUnit freezes the server of db3 with systemctl freeze, and puts the node into standby.
@@ -153,4 +154,5 @@ func testFrozenUnit(t *testing.T, f *fixture) {
 	}
 	f.run(t, "db1", "pcs", "node", "unstandby", "db3")
 	f.waitHealthy(t, "db1")
+	f.undoChanges(t, "db3")
 }

@@ -70,6 +70,7 @@ time.sleep(3600)'`, "rm -f /etc/apt/apt.conf.d/99no-sources; systemctl stop busy
 	f.run(t, node, "systemctl", "stop", "busy-apt")
 	f.waitRestartLog(t, node, node+" is up to date")
 	f.runAction(t, node, true, "abort")
+	f.undoAllChanges(t)
 }
 
 // testPowerCutDuringRekey cuts the power of a node that trusts the new authority. It goes on while its server joins.

@@ -111,6 +111,7 @@ func testTwoFailures(t *testing.T, f *fixture, first, second failure, onHolder b
 	}
 	plugInCable(t, f, node)
 	f.waitPromoted(t, survivor, survivor, node)
+	f.undoChanges(t, others[0])
 }
 
 // referenceWithArbitrator returns the interruption by a single failure, for the comparison with a cluster that has an
@@ -171,6 +172,7 @@ func testArbitratorAfterCrash(t *testing.T, f *fixture) {
 	if command := f.run(t, node, "pgrep", "--list-full", "--exact", "garbd"); !strings.Contains(command, option) {
 		t.Errorf("the arbitrator does not have %s: %s", option, command)
 	}
+	f.undoAllChanges(t)
 }
 
 // testArbitratorBehindFirewall blocks Galera's port on a node in standby: first before the arbitrator

@@ -275,6 +275,9 @@ func testWaitingIPv6(t *testing.T, f *fixture) {
 	f.powerOff(t, holder)
 	f.waitLost(t, otherNode(holder), holder)
 	clients.checkReset(t, "clients", time.Now())
+	f.waitHealthy(t, otherNode(holder))
+	f.run(t, "db1", "pcs", "resource", "delete", "vip6")
+	f.undoAllChanges(t)
 }
 
 func testKeepalive(t *testing.T, f *fixture) {
