@@ -81,13 +81,12 @@ test-all: deb ## run all tests, for hours, or only some: ONLY="name ...", CLUSTE
 cluster-test:      rows = lab scenario
 scenarios:         rows = ra-tester
 routine-test:      rows = $(or $(CASES),routine)
-trixie-test:       rows = trixie
 load-test:         rows = load
 false-alarms-test: rows = false-alarms
 records-test:      rows = records
 clients-test:      rows = clients
 clock-test:        rows = clock
-short-forms := cluster-test scenarios routine-test trixie-test load-test false-alarms-test records-test clients-test clock-test
+short-forms := cluster-test scenarios routine-test load-test false-alarms-test records-test clients-test clock-test
 .PHONY: $(short-forms)
 $(short-forms):
 	@$(MAKE) --no-print-directory test-all ONLY="$(rows)" TARGETS=

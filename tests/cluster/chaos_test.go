@@ -27,6 +27,7 @@ func testChaos(t *testing.T) {
 	c := newChaosDir(t, f)
 	// Unlike 2.1.5, Pacemaker 3.0 elects a DC after many changes of the CIB.
 	t.Run("probe of promoted servers", func(t *testing.T) { testProbeOfPromotedServers(t, f) })
+	t.Run("records of failovers", func(t *testing.T) { testRecordsOnTrixie(t, f) })
 	for _, test := range []struct {
 		name string
 		run  func(*testing.T, *fixture, chaosDir)

@@ -33,14 +33,6 @@ func runSteps(t *testing.T, steps []step) {
 	}
 }
 
-// testAgents tests the resource agents and holdfast-cluster.
-func testAgents(t *testing.T) {
-	runSteps(t, []step{
-		{"a second setup changes nothing", testRepeatedSetup},
-		{"the status names an invalid option of a server", testInvalidServerOption},
-	})
-}
-
 // testCrmbridge tests crmbridge, and the removal of the packages.
 func testCrmbridge(t *testing.T) {
 	runSteps(t, []step{

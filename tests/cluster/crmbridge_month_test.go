@@ -24,6 +24,7 @@ const (
 
 // testMonthlyReport follows one history of failovers through an upgrade, and the loss of journals, of a node and of a disk.
 func testMonthlyReport(t *testing.T, f *fixture) {
+	f.stopClient(t) // on a busy machine, its writes can cause stalls
 	nodes := lab.NodeNames()
 	install := func(deb string, nodes ...string) {
 		for _, node := range nodes {
@@ -99,6 +100,7 @@ func testMonthlyReport(t *testing.T, f *fixture) {
 		out, err := f.Exec(ctx, holder, "crmbridge", "sla", "--window", "1m")
 		return fmt.Sprint(out, err), err == nil
 	})
+	f.purgeCrmbridge(t)
 }
 
 // recordFailover kills the server with the floating IP, and returns the record when the cluster is healthy again.

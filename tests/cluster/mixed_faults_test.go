@@ -88,12 +88,7 @@ func startDefaultLab(t *testing.T) *fixture {
 	if os.Getenv("LAB") != "" {
 		return newRoutineFixture(t, 1)
 	}
-	f := newFixture(t)
-	f.options.State = labDirectory(t)
-	if err := f.startNodes(t.Context()); err != nil {
-		t.Fatal(err)
-	}
-	f.endWithTest(t)
+	f := startBareNodes(t)
 	if err := f.CreateCluster(t.Context(), nil, testWriter{t}); err != nil {
 		t.Fatal(err)
 	}

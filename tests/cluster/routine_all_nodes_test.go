@@ -20,7 +20,7 @@ func allNodesCases() []routineCase {
 		{name: "cluster-status", expected: "status says from any node whether clients can commit, and check knows the database and the other nodes", run: testClusterStatus},
 		{name: "restart-all", expected: "restart --all goes on without its terminal, notices a deleted file, waits for a backup, and can be aborted", run: testRestartAll},
 		{name: "upgrade-all", expected: "upgrade --all reboots a node, and goes on after a failure", run: testUpgradeAll},
-		{name: "encrypt-and-rekey-all", expected: "encrypt --all and rekey --all finish, and no secret is in the CIB", run: testEncryptAndRekeyAll},
+		{name: "encrypt-and-rekey-all", expected: "rows are readable before encrypt --all; it and rekey --all finish, and no secret is in the CIB", run: testEncryptAndRekeyAll},
 		{name: "old-and-new-program", expected: "a node with the released program takes its turn in upgrade --all, which refuses while its service is down", run: testOldAndNewProgram},
 	}
 }
@@ -202,6 +202,7 @@ func (f *fixture) offerOwnPackage(t *testing.T) {
 func testEncryptAndRekeyAll(t *testing.T, f *fixture) {
 	const newSecret, secret = "/etc/pacemaker/authkey.new", "a secret of the lab with more than 32 bytes"
 	f.disableEncryption(t)
+	f.checkPlainTraffic(t)
 	if err := f.runOnAllNodes(t.Context(), "sh", "-ec", certificatesGuide(t)[0].commands); err != nil {
 		t.Fatal(err)
 	}

@@ -50,10 +50,9 @@ func listServerTests(t *testing.T, packageName string) []string {
 
 // testBackupParts runs the tests with the build tag mariadb on a node, with its versions of MariaDB and restic.
 // They start servers of their own.
-func testBackupParts(t *testing.T, f *fixture) {
-	const limit = 40 * time.Minute
-	_, others := f.holder(t)
-	node := others[0]
+func testBackupParts(t *testing.T) {
+	const node, limit = "db1", 40 * time.Minute
+	f := startBareNodes(t)
 	f.installBackup(t, node)
 	packages := listServerTestPackages(t)
 	if len(packages) == 0 {

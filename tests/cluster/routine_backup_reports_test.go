@@ -91,7 +91,7 @@ func (b backupNode) testReplaySettings(t *testing.T) {
 	defer b.runSQL(t, b.node, "DROP TABLE shop.large")
 	func() {
 		defer b.changeSetting(t, "REPLAY_COMPARE_MB=2")()
-		tables, err := strconv.Atoi(b.runSQL(t, b.node, "SELECT COUNT(*) FROM information_schema.TABLES WHERE TABLE_SCHEMA IN ('app', 'chaos', 'shop', 'holdfast', 'holdfast_proxy')"))
+		tables, err := strconv.Atoi(b.runSQL(t, b.node, countUserTables))
 		if err != nil {
 			t.Fatal(err)
 		}

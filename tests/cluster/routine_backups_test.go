@@ -18,7 +18,7 @@ import (
 // sharedStoreCases.
 func backupCases() []routineCase {
 	return []routineCase{
-		{name: "backup-under-load", expected: "no write takes half a second longer during a backup", ownCluster: true, run: testBackupUnderLoad},
+		{name: "backup-under-load", expected: "no write takes half a second longer during a backup", run: testBackupUnderLoad},
 		{name: "backup-dropped-table", expected: "a dropped table returns with all rows from before the chosen point, and no later ones", run: testDroppedTable},
 		{name: "backup-failures", expected: "a failed backup ends with one sentence, and no earlier backup is lost", run: testFailedBackups},
 		{name: "backup-all-killed", expected: "with binary logs, no write is lost if all servers are killed", run: testKilledWithBinaryLogs},
@@ -27,15 +27,19 @@ func backupCases() []routineCase {
 		{name: "backup-cluster", expected: "the whole cluster returns to the state before a transaction although the restore is killed, and undo brings the later data back", ownCluster: true, run: testRestoredCluster},
 		{name: "backup-lost-cluster", expected: "a new cluster gets all data of the lost one from the store, or those from before a time", ownCluster: true, run: testLostCluster},
 		{name: "backup-newest", expected: "a restore of the newest state refuses until the store has the writes of all nodes, and fills the data directory of the unit", ownCluster: true, run: testNewestState},
-		{name: "backup-parts", expected: "the tests of the packages that need a server pass on a node", ownCluster: true, run: testBackupParts},
 		{name: "backup-reports", expected: "run, status and crmbridge name what a backup cannot bring back, and a failed replay", ownCluster: true, run: testBackupReports},
 		{name: "backup-restores", expected: "the store of a release, a database, and the data of a node with unusual settings are restored", ownCluster: true, run: testBackupRestores},
 	}
 }
 
+// countUserTables also counts the tables that earlier cases have left.
+const countUserTables = "SELECT COUNT(*) FROM information_schema.TABLES " +
+	"WHERE TABLE_SCHEMA NOT IN ('mysql', 'sys', 'information_schema', 'performance_schema')"
+
 // testBackupUnderLoad compares the slowest write during a full and an incremental backup with the
 // slowest one of a minute without a backup. No write may fail. The database has 200 MB.
 func testBackupUnderLoad(t *testing.T, f *fixture) {
+	f.stopClient(t) // the measurements have their own
 	node := f.prepareBackups(t)
 	f.runSQL(t, node, "CREATE DATABASE shop; CREATE TABLE shop.pictures (id INT AUTO_INCREMENT PRIMARY KEY, content BLOB)")
 	for range 20 {
@@ -65,12 +69,15 @@ func testBackupUnderLoad(t *testing.T, f *fixture) {
 		}
 	}
 	f.checkBackups(t, node, "full", "full", "incremental")
-	tables := f.runSQL(t, node, "SELECT COUNT(*) FROM information_schema.TABLES WHERE TABLE_SCHEMA IN ('app', 'chaos', 'shop', 'holdfast')")
+	tables := f.runSQL(t, node, countUserTables)
 	for _, b := range f.listBackups(t, node)[1:] { // the first backup is older than these tables
 		if strconv.Itoa(b.Counted) != tables {
 			t.Errorf("the proof of the %s backup %s has compared the rows of %d tables, want %s", b.Kind, b.ID, b.Counted, tables)
 		}
 	}
+	f.runSQL(t, node, "DROP DATABASE shop")
+	f.run(t, node, "rm", "-r", backupStore)
+	f.undoAllChanges(t)
 }
 
 // fillOrders writes a row into shop.orders ten times a second for eight seconds, each in its own

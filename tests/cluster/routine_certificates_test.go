@@ -16,7 +16,6 @@ import (
 func certificateCases() []routineCase {
 	return []routineCase{
 		{name: "encrypted-traffic", expected: "rows are encrypted on the network, also in state transfers with rsync, and only a node with a certificate can join", run: testEncryptedTraffic},
-		{name: "plain-traffic", expected: "without encryption, the same captures contain the rows", ownCluster: true, run: testPlainTraffic},
 		{name: "switched-to-encryption", expected: "a running cluster is switched to encryption, and the floating IP moves at most twice", run: testSwitchToEncryption},
 		{name: "certificates-renewed", expected: "servers use new certificates without a restart", run: testRenewedCertificates},
 		{name: "secrets-replaced", expected: "all secrets are replaced while the cluster serves, and a stolen certificate no longer lets a machine join", run: testReplacedSecrets},

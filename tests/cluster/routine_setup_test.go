@@ -5,17 +5,10 @@ package cluster
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"holdfast/tests/lab"
 )
-
-// setupCases set up a new cluster.
-func setupCases() []routineCase {
-	return []routineCase{
-		{name: "ipv6", expected: "a cluster with IPv6 addresses works", ownCluster: true, run: testIPv6Cluster},
-		{name: "interrupted-setup", expected: "prepare and setup finish although they are killed after each change", ownCluster: true, run: testInterruptedSetup},
-	}
-}
 
 // runOnce is a shell script that runs the commands $1.
 const runOnce = `sh -ec "$1"`
@@ -43,10 +36,9 @@ func (f *fixture) installAsInHandbook(t *testing.T, node string) {
 // testInterruptedSetup kills holdfast-cluster prepare and setup after each change, and runs them
 // again. They must finish, and must then have nothing to do. A later setup fails with the problems that
 // check finds.
-func testInterruptedSetup(t *testing.T, f *fixture) {
-	if err := f.startNodes(t.Context()); err != nil {
-		t.Fatal(err)
-	}
+func testInterruptedSetup(t *testing.T) {
+	f := startBareNodes(t)
+	defer f.checkNoDifference(t, time.Now())
 	f.offerRepository(t, lab.NodeNames()...)
 	for _, node := range lab.NodeNames() {
 		f.installAsInHandbook(t, node)
@@ -69,10 +61,9 @@ func testInterruptedSetup(t *testing.T, f *fixture) {
 
 // testIPv6Cluster creates a cluster whose nodes and floating IP have only IPv6 addresses, installs
 // the example of firewall rules, and moves the floating IP.
-func testIPv6Cluster(t *testing.T, f *fixture) {
-	if err := f.startNodes(t.Context()); err != nil {
-		t.Fatal(err)
-	}
+func testIPv6Cluster(t *testing.T) {
+	f := startBareNodes(t)
+	defer f.checkNoDifference(t, time.Now())
 	var nodes []string
 	for i, node := range lab.NodeNames() {
 		address := "fd00:205::7" + string(rune('1'+i))

@@ -24,7 +24,7 @@ func stallRecordCases() []routineCase {
 		name: "lock-records", run: testLockRecords,
 		expected: "all nodes record a lock on the node with the floating IP as the client sees it",
 	}, {
-		name: "monthly-report", run: testMonthlyReport, ownCluster: true,
+		name: "monthly-report", run: testMonthlyReport,
 		expected: "each node reports the month of the whole cluster: after an upgrade, without journals, without its own records, and with a node off",
 	}, {
 		name: "default-metrics", run: testDefaultMetrics,

@@ -35,3 +35,13 @@ func (f *fixture) undoInStandby(t *testing.T, node string) {
 	f.putInStandby(t, node)
 	f.undoChanges(t, node)
 }
+
+// startBareNodes boots nodes without a cluster, which end with the test.
+func startBareNodes(t *testing.T) *fixture {
+	t.Helper()
+	f := newFixture(t)
+	f.options.State = labDirectory(t)
+	must(t, f.startNodes(t.Context()))
+	f.endWithTest(t)
+	return f
+}

@@ -59,7 +59,6 @@ func routineCases() []routineCase {
 		secretCases(),
 		backupCases(),
 		storeCases(),
-		setupCases(),
 		settingCases(),
 		oneServerCases(),
 		tableCases(),
@@ -202,6 +201,7 @@ type backgroundClient struct {
 	plannedMove time.Duration // the interruption by a planned move; see measurePlannedMove
 	cancel      context.CancelFunc
 	done        chan clientReport
+	isStopped   bool // a case may stop the client before its end
 }
 
 // clientReport is the result of a backgroundClient.
@@ -259,6 +259,10 @@ func (f *fixture) stopClient(t *testing.T) {
 // it fails the test.
 func (c *backgroundClient) stopAndVerify(t *testing.T, isHealthy bool) {
 	t.Helper()
+	if c.isStopped {
+		return
+	}
+	c.isStopped = true
 	defer c.cancel()
 	if !isHealthy {
 		c.cancel()

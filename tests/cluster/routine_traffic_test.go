@@ -139,15 +139,16 @@ func testEncryptedTraffic(t *testing.T, f *fixture) {
 	f.undoAllChanges(t)
 }
 
-// testPlainTraffic checks the captures themselves: without encryption, each must contain a row.
+// checkPlainTraffic checks the captures themselves: in a cluster without encryption, each must contain a row.
 // Otherwise testEncryptedTraffic would prove nothing.
-func testPlainTraffic(t *testing.T, f *fixture) {
-	f.disableEncryption(t)
+func (f *fixture) checkPlainTraffic(t *testing.T) {
+	t.Helper()
 	for _, tr := range f.transfers(t) {
 		if readable := f.captureTransfer(t, tr); !slices.Contains(readable, tr.port) {
 			t.Errorf("%s: no row is readable on port %d, only on %v", tr.name, tr.port, readable)
 		}
 	}
+	f.undoAllChanges(t)
 }
 
 // useRsync sets SST_METHOD=rsync on a node, whose server must be started again. With encryption, the

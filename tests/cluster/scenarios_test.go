@@ -22,6 +22,8 @@ func testScenarios(t *testing.T, f *fixture) {
 		name string
 		run  func(*testing.T, *fixture)
 	}{
+		{"a second setup changes nothing", testRepeatedSetup},
+		{"the status names an invalid option of a server", testInvalidServerOption},
 		{"a node without grastate.dat does not bootstrap", testMissingGrastate},
 		{"forced bootstrap of a chosen node", testForcedBootstrap},
 		{"forced stop of a server", testForcedStop},

@@ -40,7 +40,9 @@ func table() []row {
 		scenario("ra-tester", long, func(t *testing.T) { testScenarios(t, startLab(t)) }),
 		scenario("crmbridge", long, testCrmbridge),
 		scenario("chaos", long, testChaos),
-		scenario("agents", long, testAgents),
+		scenario("backup-parts", long, testBackupParts),
+		scenario("interrupted-setup", long, testInterruptedSetup),
+		scenario("ipv6", long, testIPv6Cluster),
 	}
 	for _, c := range routineCases() {
 		tier := long
@@ -59,7 +61,6 @@ func table() []row {
 		alone("feast", long, command("make", "feast-test")),
 		alone("recipes", long, command("make", "recipes-test")),
 		alone("s3", long, command("make", "s3-test")),
-		alone("trixie", long, testTrixie),
 		alone("load", long, testCrmbridgeUnderLoad),
 		alone("false-alarms", long, testNoFalseAlarms),
 		alone("killed-servers", long, testKilledServers),

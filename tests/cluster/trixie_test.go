@@ -29,11 +29,10 @@ func testOtherRelease(t *testing.T) {
 	})
 }
 
-// testTrixie creates a cluster of nodes with Debian 13. While a client writes, the floating IP is
+// testRecordsOnTrixie needs nodes with Debian 13. While a client writes, the floating IP is
 // moved, its server is killed, and its node loses the power. No acknowledged write may be lost, and
 // crmbridge must record each failover.
-func testTrixie(t *testing.T) {
-	f := startLabWith(t, "trixie")
+func testRecordsOnTrixie(t *testing.T, f *fixture) {
 	f.installCrmbridge(t)
 	client := f.startClient(t)
 	checkFailoverRecords(t, f)
