@@ -188,21 +188,6 @@ func (f *fixture) checkLogsUnit(t *testing.T, node string) {
 	}
 }
 
-// testKilledWithBinaryLogs kills all servers three times while chaos writes. With binary logs, InnoDB does
-// not flush a commit, so a server needs its binary log to recover its last transactions.
-func testKilledWithBinaryLogs(t *testing.T, f *fixture) {
-	f.installBackupWithLogs(t)
-	for range 3 {
-		if err := f.runOnAllNodes(t.Context(), "pkill", "-KILL", "-x", "mariadbd"); err != nil {
-			t.Fatal(err)
-		}
-		f.waitSynced(t)
-		f.waitService(t, "db1", "after all servers were killed")
-		f.run(t, "db1", "pcs", "resource", "cleanup")
-		f.waitHealthy(t, "db1")
-	}
-}
-
 // killBackupWithHungServer kills a backup whose scratch server does not react to SIGTERM. The server must
 // end all the same, because it has the lock that the next backup needs.
 func (f *fixture) killBackupWithHungServer(t *testing.T, node string) {

@@ -160,10 +160,9 @@ func checkSameMonth(t *testing.T, got, want sla.Verdict) {
 	}
 }
 
-// testDefaultMetrics reads the metrics from another node, without any setting.
+// testDefaultMetrics reads the metrics from another node, without any setting. The nodes must have crmbridge, which it purges.
 func testDefaultMetrics(t *testing.T, f *fixture) {
 	const node, addressFile = "db1", "/run/holdfast-crmbridge/metrics-address"
-	f.installCrmbridge(t)
 	waitMetrics := func(from, address string, want bool) {
 		t.Helper()
 		waitUntil(t, f.timeout, fmt.Sprintf("metrics at %s: %v", address, want), func(ctx context.Context) (string, bool) {

@@ -13,27 +13,32 @@ import (
 // accountCases change the account with which the agent logs in to the server. The agent must not
 // stop a server because it cannot log in.
 func accountCases() []routineCase {
-	var cases []routineCase
-	for _, c := range []struct {
-		name, statement string
-		refused         bool
-	}{
-		{"root-password", "ALTER USER root@localhost IDENTIFIED BY 'secret'", true},
-		{"root-renamed", "RENAME USER root@localhost TO admin@localhost", true},
-		{"root-locked", "ALTER USER root@localhost ACCOUNT LOCK", true},
-		{"root-expired", "ALTER USER root@localhost PASSWORD EXPIRE", false}, // only passwords expire, not logins through the socket
-	} {
-		cases = append(cases, routineCase{name: c.name, expected: "no server stops, and the status shows a refused login",
-			run: func(t *testing.T, f *fixture) { testChangedAccount(t, f, c.statement, c.refused) }})
+	return []routineCase{
+		{name: "root-password", expected: "no server stops, and the status shows a refused login", run: func(t *testing.T, f *fixture) {
+			testChangedAccount(t, f, "ALTER USER root@localhost IDENTIFIED BY 'secret'", true)
+		}},
+		{name: "root-account", expected: "the same if root is renamed or locked; an expired password has no effect", run: testUnusableRoot},
+		{name: "max-connections", expected: "a server without free connections keeps running, and the status shows it", run: inTurn(
+			step{"with writes", testNoFreeConnection},
+			step{"reserved connection", testReservedConnection},
+			step{"idle clients", testIdleConnections},
+		)},
 	}
-	return append(cases,
-		routineCase{name: "max-connections", expected: "a server without free connections keeps running, and the status shows it", run: testNoFreeConnection},
-		routineCase{name: "idle-connections", expected: "an idle server keeps running while clients hold all connections except that for administrators", run: testIdleConnections})
 }
 
-// testChangedAccount changes the account of root. refused is true if the agent can no longer log
-// in: then the status must show that. No server may stop, and a failover must work.
-func testChangedAccount(t *testing.T, f *fixture, statement string, refused bool) {
+func testUnusableRoot(t *testing.T, f *fixture) {
+	for _, statement := range []string{"RENAME USER root@localhost TO admin@localhost", "ALTER USER root@localhost ACCOUNT LOCK"} {
+		f.changeAccount(t, statement, true)
+		must(t, f.restoreAccounts(t.Context()))
+		f.waitNoFailedActions(t, "db1", beforeFailureTimeout)
+	}
+	testChangedAccount(t, f, "ALTER USER root@localhost PASSWORD EXPIRE", false) // only passwords expire, not logins through the socket
+}
+
+// changeAccount changes the account of root. refused is true if the agent can no longer log
+// in: then the status must show that. No server may stop.
+func (f *fixture) changeAccount(t *testing.T, statement string, refused bool) {
+	t.Helper()
 	before := f.serverStartIDs(t)
 	f.runSQL(t, "db1", statement)
 	if refused {
@@ -43,8 +48,11 @@ func testChangedAccount(t *testing.T, f *fixture, statement string, refused bool
 	}
 	f.checkServersNotRestarted(t, "after "+statement, before)
 	f.waitService(t, "db1", "after "+statement)
+}
 
-	// A failover must not need the login either.
+// testChangedAccount is changeAccount with a failover, which must not need the login either.
+func testChangedAccount(t *testing.T, f *fixture, statement string, refused bool) {
+	f.changeAccount(t, statement, refused)
 	holder, others := f.holder(t)
 	f.putInStandby(t, holder)
 	f.waitService(t, others[0], "after a failover")
@@ -90,6 +98,7 @@ func (f *fixture) endSQLClients(t *testing.T, node string) {
 // could not log in, it would restart the server, because it could not distinguish it from a server
 // that hangs.
 func testIdleConnections(t *testing.T, f *fixture) {
+	f.setServerParameter(t, "restart_after=10")
 	holder, _ := f.holder(t)
 	before := f.serverStartIDs(t)
 	f.runSQL(t, holder, "CREATE USER idle@localhost")
@@ -99,7 +108,7 @@ func testIdleConnections(t *testing.T, f *fixture) {
 		out, err := f.Exec(ctx, holder, "mariadb", "-u", "idle", "-e", "SELECT 1")
 		return out, err != nil
 	})
-	time.Sleep(100 * time.Second) // several monitors run in this time; there is no state to wait for
+	time.Sleep(45 * time.Second) // longer than a monitor and restart_after together; there is no state to wait for
 	f.checkServersNotRestarted(t, "with idle clients", before)
 	f.checkNoFailedActions(t)
 	waitUntil(t, f.timeout, "a free connection", func(ctx context.Context) (string, bool) {

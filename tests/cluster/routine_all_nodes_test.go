@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"holdfast/cluster/status"
 	"holdfast/internal/rules/verdict"
@@ -17,7 +18,10 @@ import (
 // allNodesCases run holdfast-cluster on one node for the whole cluster.
 func allNodesCases() []routineCase {
 	return []routineCase{
-		{name: "cluster-status", expected: "status says from any node whether clients can commit, and check knows the database and the other nodes", run: testClusterStatus},
+		{name: "cluster-status", expected: "status says from any node whether clients can commit, and check knows the database and the other nodes", run: inTurn(
+			step{"frozen sources", testFrozenSources},
+			step{"status and check", testClusterStatus},
+		)},
 		{name: "restart-all", expected: "restart --all goes on without its terminal, notices a deleted file, waits for a backup, and can be aborted", run: testRestartAll},
 		{name: "upgrade-all", expected: "upgrade --all reboots a node, and goes on after a failure", run: testUpgradeAll},
 		{name: "encrypt-and-rekey-all", expected: "rows are readable before encrypt --all; it and rekey --all finish, and no secret is in the CIB", run: testEncryptAndRekeyAll},
@@ -161,7 +165,9 @@ func testRestartAll(t *testing.T, f *fixture) {
 	f.runAction(t, holder, false, "restart", "--all")
 
 	f.undoAllChanges(t) // it deletes the option file
+	begin := time.Now()
 	f.runAction(t, holder, true, "restart", "--all")
+	f.checkVotesDuringRestart(t, begin)
 	checkBackLog(false)
 	f.waitNoChange(t, holder)
 	f.checkNoFailedActions(t)

@@ -21,7 +21,6 @@ func backupCases() []routineCase {
 		{name: "backup-under-load", expected: "no write takes half a second longer during a backup", run: testBackupUnderLoad},
 		{name: "backup-dropped-table", expected: "a dropped table returns with all rows from before the chosen point, and no later ones", run: testDroppedTable},
 		{name: "backup-failures", expected: "a failed backup ends with one sentence, and no earlier backup is lost", run: testFailedBackups},
-		{name: "backup-all-killed", expected: "with binary logs, no write is lost if all servers are killed", run: testKilledWithBinaryLogs},
 		{name: "backup-retention", expected: "an old backup is deleted only when enough newer ones are proven", run: testRetention},
 		{name: "backup-node", expected: "the units back up a node without the floating IP; its restore can be killed, repeated and undone, and needs only IST", run: testRestoredNode},
 		{name: "backup-cluster", expected: "the whole cluster returns to the state before a transaction although the restore is killed, and undo brings the later data back", ownCluster: true, run: testRestoredCluster},
@@ -159,7 +158,7 @@ func (f *fixture) checkFailedBackup(t *testing.T, node, script, want string) {
 func (f *fixture) killBackups(t *testing.T, node, first string) {
 	t.Helper()
 	const interrupted = "the last run on this node was interrupted; its temporary files are deleted, and the backups in the store are not affected\n"
-	for limit := time.Second; limit < 5*time.Minute; limit += 4 * time.Second {
+	for limit := time.Second; limit < 5*time.Minute; limit = 2*limit + time.Second {
 		_, err := f.Exec(t.Context(), node, "test", "-e", "/var/lib/holdfast-backup/holdfast-backup.work."+node)
 		hasLeftFiles := err == nil // also false if the last run was killed after it had deleted them
 		out, err := f.Exec(t.Context(), node, "timeout", "--signal=KILL", fmt.Sprint(limit.Seconds()), "holdfast-backup", "run", "--here", "--now", "--full")

@@ -16,8 +16,10 @@ import (
 // bootstrapCases are cases in which no server runs, and one node must bootstrap the cluster.
 func bootstrapCases() []routineCase {
 	return []routineCase{
-		{name: "custom-execstart", expected: "the server starts with the settings of the administrator in its unit", run: testCustomExecStart},
-		{name: "execstart-without-variables", expected: "the status names the file of an invalid ExecStart, and only that node fails", run: testExecStartWithoutVariables},
+		{name: "custom-execstart", expected: "the server starts with the settings of the administrator in its unit, except Restart=always", run: inTurn(
+			step{"start", testCustomExecStart},
+			step{"all servers are killed", testRestartAlways},
+		)},
 		{name: "damaged-node", expected: "the other nodes wait for a damaged node, pcs status shows that, and galera-ignore ends it at once", run: testDamagedNode},
 		{name: "galera-new-cluster", expected: "a stopped cluster can be started with galera_new_cluster in maintenance mode", run: testGaleraNewCluster},
 		{name: "foreign-data", expected: "a node with the data of another cluster does not join, and keeps its data", run: testForeignData},
@@ -26,7 +28,6 @@ func bootstrapCases() []routineCase {
 		{name: "manual-server", expected: "after the steps of the guide, the cluster has the data of a server that an operator has started", run: testManualServer},
 		{name: "permanent-bootstrap", expected: "a permanent galera-bootstrap has no effect, and pcs status shows the command that deletes it", run: testPermanentBootstrap},
 		{name: "permanent-ignore", expected: "a permanent galera-ignore has no effect, and pcs status shows the command that deletes it", run: testPermanentIgnore},
-		{name: "late-override", expected: "a running cluster deletes galera-bootstrap and galera-ignore, also on a node in standby", run: testLateOverride},
 	}
 }
 
@@ -58,6 +59,7 @@ func testCustomExecStart(t *testing.T, f *fixture) {
 			t.Errorf("the server on %s runs with nice value %s, want 3 as in its unit", node, nice)
 		}
 	}
+	f.undoAllChanges(t) // the next step replaces these servers
 }
 
 // testExecStartWithoutVariables gives the server of db3 an ExecStart without the variables of

@@ -16,10 +16,14 @@ func dataCases() []routineCase {
 		{name: "unmounted-volume", expected: "a cluster whose volumes are not mounted does not start empty, and starts when they are mounted", run: testUnmountedVolumes},
 		{name: "unmounted-volume-on-one", expected: "a node without its volume does not start or gets an SST, and the others keep running", run: testUnmountedVolume},
 		{name: "no-grastate", expected: "the cluster starts with all data although grastate.dat is missing on all nodes", run: testMissingGrastateOnAllNodes},
-		{name: "datadir-in-option-file", expected: "the server uses the datadir of its own option files", run: testDatadirInOptionFile},
-		{name: "bind-address", expected: "a server that does not listen on the floating IP does not start, and the status names it", run: testBindAddress},
-		{name: "another-port", expected: "a server with another port than the others runs, the floating IP avoids it, and the status names both ports", run: testAnotherPort},
-		{name: "hidden-tls-options", expected: "prepare keeps the TLS options of another file, or names both files", run: testHiddenTLSOptions},
+		{name: "wrong-options", expected: "the status names a wrong setting of one server, which keeps out or gets no floating IP", run: inTurn(
+			step{"hidden TLS options", testHiddenTLSOptions},
+			step{"ExecStart", testExecStartWithoutVariables},
+			step{"page size", testWrongPageSize},
+			step{"bind_address", testBindAddress},
+			step{"port", testAnotherPort},
+			step{"datadir", testDatadirInOptionFile},
+		)},
 	}
 }
 
@@ -100,6 +104,7 @@ func testBindAddress(t *testing.T, f *fixture) {
 		t.Errorf("holdfast-cluster check on db3 does not name bind_address: %v\n%s", err, out)
 	}
 	f.checkFailoverAvoids(t, "db3")
+	f.undoChanges(t, "db3")
 }
 
 // checkFailoverAvoids puts the node with the floating IP into standby. The floating IP must move to
@@ -113,7 +118,8 @@ func (f *fixture) checkFailoverAvoids(t *testing.T, node string) {
 }
 
 // testAnotherPort gives the server of db3 another port. The server must join, but clients could not
-// reach it through the floating IP. So the floating IP must not move to db3.
+// reach it through the floating IP. So the floating IP must not move to db3. The server keeps the port until the next
+// step replaces the option file.
 func testAnotherPort(t *testing.T, f *fixture) {
 	f.putInStandby(t, "db3")
 	f.addServerOption(t, "db3", "port=3307")
@@ -131,6 +137,7 @@ func testHiddenTLSOptions(t *testing.T, f *fixture) {
 	f.changeNode(t, "db3", "cp -a "+other+" "+own+` /root/
 		printf '[galera]\nwsrep_provider_options="socket.ssl_key=/etc/mysql/key.pem;socket.ssl_cert=/etc/mysql/cert.pem"\n' >> `+other,
 		"cp -a /root/60-galera.cnf /root/70-holdfast-galera.cnf /etc/mysql/mariadb.conf.d/")
+	defer f.undoChanges(t, "db3")
 	out, err := f.Exec(t.Context(), "db3", "holdfast-cluster", "prepare")
 	if err != nil {
 		out += err.Error()

@@ -16,9 +16,8 @@ import (
 // eventCases are about monitors that wait for events.
 func eventCases() []routineCase {
 	return []routineCase{
-		{name: "failure-events", expected: "a monitor that waits reports a failure at once, and Pacemaker counts it once", run: testFailureEvents},
+		{name: "failure-events", expected: "a monitor that waits reports a failure at once, also without crmbridge, and Pacemaker counts it once", run: testFailureEvents},
 		{name: "no-false-events", expected: "planned actions of Pacemaker and administrators are not reported as failures", run: testNoFalseEvents},
-		{name: "events-and-crmbridge", expected: "the monitors report failures while crmbridge is stopped, frozen or killed", run: testEventsWithoutCrmbridge},
 		{name: "lost-attributes", expected: "no server stops when Pacemaker has lost the attributes of all nodes", run: testLostAttributes},
 	}
 }
@@ -74,17 +73,6 @@ func (f *fixture) checkOneFailure(t *testing.T, node string, since time.Time) {
 	f.waitHealthy(t, node)
 }
 
-// testServerFailures kills the server on a node, then suspends it, and then shuts it down.
-func (f *fixture) testServerFailures(t *testing.T, node string) {
-	t.Helper()
-	for _, signal := range []string{"KILL", "STOP", "TERM"} {
-		f.waitPendingMonitor(t, node, "galera")
-		begin := time.Now()
-		f.run(t, node, "systemctl", "kill", "--kill-whom=main", "--signal="+signal, "mariadb.service")
-		f.checkOneFailure(t, node, begin)
-	}
-}
-
 // deleteAddress deletes an IP address from a node with ip(8).
 func (f *fixture) deleteAddress(t *testing.T, node, address string) {
 	t.Helper()
@@ -119,17 +107,6 @@ func (f *fixture) testDeletedFloatingIP(t *testing.T, node string) {
 	if now, _ := f.holder(t); now != node {
 		t.Errorf("Pacemaker moved the floating IP from %s to %s", node, now)
 	}
-}
-
-// testFailureEvents deletes the floating IP, which the agent must add again without a failed
-// action. Then it lets two servers fail: first on a node without the floating IP, then on
-// the node with it. Pacemaker must count each of these failures exactly once.
-func testFailureEvents(t *testing.T, f *fixture) {
-	f.setLongMonitorTimeouts(t)
-	holder, others := f.holder(t)
-	f.testDeletedFloatingIP(t, holder)
-	f.testServerFailures(t, others[0])
-	f.testServerFailures(t, holder)
 }
 
 // testNoFalseEvents runs planned actions, such as a move and an upgrade. Pacemaker must show no
@@ -188,9 +165,9 @@ func (f *fixture) checkMaintenanceKeepsFloatingIPDeleted(t *testing.T) {
 	f.waitService(t, others[0], "after the maintenance")
 }
 
-// testEventsWithoutCrmbridge deletes the floating IP while crmbridge runs. Then it repeats this,
-// and causes failures of two servers, while crmbridge is stopped, frozen or killed.
-func testEventsWithoutCrmbridge(t *testing.T, f *fixture) {
+// testFailureEvents deletes the floating IP while crmbridge runs. It repeats this while crmbridge is stopped, frozen or killed,
+// and each time sends another signal to two servers. Pacemaker must count each of these failures exactly once.
+func testFailureEvents(t *testing.T, f *fixture) {
 	f.installCrmbridge(t)
 	f.setLongMonitorTimeouts(t)
 	holder, _ := f.holder(t)
@@ -200,18 +177,22 @@ func testEventsWithoutCrmbridge(t *testing.T, f *fixture) {
 	if r.Planned || r.Cause.Node != holder || r.From != holder || r.To != holder {
 		t.Errorf("the record of the deleted floating IP is %+v", r)
 	}
-	for _, command := range []string{
-		"systemctl stop %[1]s",
-		"systemctl freeze %[1]s",
-		"systemctl kill --signal=KILL %[1]s; systemctl stop %[1]s", // or systemd would restart it
+	for _, round := range []struct{ command, signal string }{
+		{"systemctl stop %[1]s", "KILL"},
+		{"systemctl freeze %[1]s", "STOP"},
+		{"systemctl kill --signal=KILL %[1]s; systemctl stop %[1]s", "TERM"}, // or systemd would restart it
 	} {
 		for _, node := range lab.NodeNames() {
-			f.changeNode(t, node, fmt.Sprintf(command, crmbridgeUnit), fmt.Sprintf("systemctl thaw %[1]s; systemctl start %[1]s", crmbridgeUnit))
+			f.changeNode(t, node, fmt.Sprintf(round.command, crmbridgeUnit), fmt.Sprintf("systemctl thaw %[1]s; systemctl start %[1]s", crmbridgeUnit))
 		}
 		holder, others := f.holder(t)
 		f.testDeletedFloatingIP(t, holder)
-		f.testServerFailures(t, others[0])
-		f.testServerFailures(t, holder)
+		for _, node := range []string{others[0], holder} {
+			f.waitPendingMonitor(t, node, "galera")
+			sent := time.Now()
+			f.run(t, node, "systemctl", "kill", "--kill-whom=main", "--signal="+round.signal, "mariadb.service")
+			f.checkOneFailure(t, node, sent)
+		}
 		f.undoAllChanges(t)
 	}
 	f.purgeCrmbridge(t)

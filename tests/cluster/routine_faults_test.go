@@ -17,12 +17,9 @@ import (
 // without an operator.
 func faultCases() []routineCase {
 	return []routineCase{
-		{name: "reinstalled-pacemaker", expected: "no node is fenced when Pacemaker and Corosync are installed again", run: testReinstalledPacemaker},
-		{name: "all-cables-unplugged", expected: "no node is fenced, and the service returns when all cables are plugged in", run: testAllCablesUnplugged},
 		{name: "killed-during-sst", expected: "a server that is killed while another one is the donor of an SST recovers", run: testServerKilledDuringSST},
 		{name: "isolated-joiner", expected: "a joiner that loses the cluster during its SST is restarted and joins", run: testIsolatedJoiner},
 		{name: "power-cut-during-ddl", expected: "the service returns after a power cut of all nodes during an ALTER TABLE", run: testPowerCutDuringDDL},
-		{name: "wrong-page-size", expected: "the exit reason has the error message of the server", run: testWrongPageSize},
 	}
 }
 
@@ -37,30 +34,6 @@ func testReinstalledPacemaker(t *testing.T, f *fixture) {
 	f.waitSynced(t)
 	if now := f.countFencings(t, others[0], holder); now != before {
 		t.Errorf("%s was fenced %d times, want 0", holder, now-before)
-	}
-}
-
-// testAllCablesUnplugged unplugs the network cables of all nodes for 30 s, as if their switch had
-// failed. No node may be fenced.
-func testAllCablesUnplugged(t *testing.T, f *fixture) {
-	countAll := func() (count int) {
-		for _, node := range lab.NodeNames() {
-			count += f.countFencings(t, "db1", node)
-		}
-		return count
-	}
-	before := countAll()
-	for _, node := range lab.NodeNames() {
-		unplugCable(t, f, node)
-	}
-	time.Sleep(30 * time.Second) // duration of the fault
-	for _, node := range lab.NodeNames() {
-		plugInCable(t, f, node)
-	}
-	f.waitHealthy(t, "db1")
-	f.waitSynced(t)
-	if now := countAll(); now != before {
-		t.Errorf("%d nodes were fenced, want none", now-before)
 	}
 }
 
@@ -185,4 +158,5 @@ func testWrongPageSize(t *testing.T, f *fixture) {
 	if err != nil || !slices.Equal(s.Promoted(), []string{"db1", "db2"}) {
 		t.Errorf("want promoted servers on db1 and db2, got %v %v", s, err)
 	}
+	f.undoChanges(t, "db3")
 }

@@ -18,11 +18,11 @@ func fitnessCases() []routineCase {
 	return []routineCase{
 		{name: "obstacles", expected: "the floating IP leaves a locked or refusing server, goes to no such server, and nothing restarts", run: testObstacles},
 		{name: "lost-accounts", expected: "the floating IP leaves a server that has lost its accounts", run: testLostAccounts},
-		{name: "disk-hiccups", expected: "the floating IP does not return to a node whose disk stalled seconds ago", run: testDiskHiccups},
-		{name: "disk-stays-stalled", expected: "a server with a stalled disk is restarted after restart_after, and its node is not fenced", run: testLastingDiskStall},
-		{name: "no-free-connection", expected: "a server without any free connection is not restarted", run: testReservedConnection},
+		{name: "disk-stalls", expected: "the floating IP avoids a disk that stalled seconds ago; a lasting stall restarts the server, without fencing", run: inTurn(
+			step{"hiccups", testDiskHiccups},
+			step{"lasting", testLastingDiskStall},
+		)},
 		{name: "outvoted", expected: "an outvoted node waits without space, and otherwise keeps its rows beside those of the SST", run: testOutvotedNode},
-		{name: "restart-always", expected: "a drop-in with Restart=always does not keep the cluster down", run: testRestartAlways},
 	}
 }
 

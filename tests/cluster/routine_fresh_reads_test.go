@@ -202,12 +202,10 @@ func (f *fixture) setFreshReads(t *testing.T, value, syncWait string) {
 	f.checkServersNotRestarted(t, "after FRESH_READS="+value, servers)
 }
 
-// testFreshReads reads on nodes that lag behind, through their addresses for reading and through HAProxy.
+// testFreshReads reads on nodes that lag behind, through their addresses for reading and through a running HAProxy.
 func testFreshReads(t *testing.T, f *fixture) {
 	addresses := []string{"192.168.205.81", "192.168.205.82", "192.168.205.83"}
 	f.setReaders(t, addresses...)
-	f.enableLoadBalancers(t)
-	startHAProxy(t, f)
 	first, others := f.holder(t)
 	f.runSQL(t, first, createCounter)
 	f.waitOutputAt(t, "db1", lab.FloatingIP+":3306", "SELECT @@hostname, @@wsrep_sync_wait", first+"\t0")
@@ -230,6 +228,4 @@ func testFreshReads(t *testing.T, f *fixture) {
 	}
 	f.setFreshReads(t, "yes", "7")
 	f.setReaders(t)
-	f.undoAllChanges(t)
-	f.purgeCrmbridge(t)
 }

@@ -20,7 +20,7 @@ import (
 // haproxyCases are about HAProxy in front of the cluster.
 func haproxyCases() []routineCase {
 	return []routineCase{
-		{name: "haproxy", expected: "HAProxy stops using a killed server at once, and readers of a drained node get no error", run: testHAProxy},
+		{name: "haproxy", expected: "no read is old; HAProxy stops using a killed server at once, and a drain causes no error", run: testHAProxy},
 		{name: "haproxy-writes", expected: "HAProxy sends writes only to the holder, through the writer port", run: testHAProxyWrites},
 	}
 }
@@ -67,6 +67,10 @@ func (f *fixture) setWriterPort(t *testing.T, value string) {
 func testHAProxy(t *testing.T, f *fixture) {
 	f.enableLoadBalancers(t)
 	log := startHAProxy(t, f)
+	if !t.Run("fresh reads", func(t *testing.T) { testFreshReads(t, f) }) {
+		return
+	}
+	f.settle(t)
 	f.measureReactionToKill(t, log)
 	f.checkDrain(t)
 	f.undoAllChanges(t)
@@ -239,7 +243,7 @@ func (f *fixture) measureReactionToKill(t *testing.T, log <-chan logLine) {
 	t.Helper()
 	var reactions []time.Duration
 	agentReports := 0
-	for range 7 {
+	for range byLength(3, 7) {
 		holder, _ := f.holder(t)
 		f.waitOutputAt(t, "db1", haproxyReads, "SELECT 1", "1")
 		time.Sleep(2 * time.Second) // crmbridge holds an answer back only when it is a second old

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"holdfast/internal/rules/verdict"
 	"holdfast/tests/lab"
 )
 
@@ -131,6 +132,9 @@ func (f *fixture) fenceLostHolder(t *testing.T, holder, next string) {
 func testUnfencedHolder(t *testing.T, f *fixture) {
 	f.waitSuccessor(t, vip)
 	holder, next := f.loseHolder(t)
+	f.waitVerdicts(t, holder, verdict.Unknown, "Corosync does not answer")
+	f.waitVerdicts(t, next, verdict.Warning,
+		"on "+holder+", but the cluster may not survive the loss of another node: the fencing of "+holder+" has failed")
 	if out, _ := f.Exec(t.Context(), next, "sh", "-c", "holdfast-cluster status; true"); !strings.Contains(out, "pcs stonith confirm "+holder) {
 		t.Errorf("status does not name the remedy:\n%s", out)
 	}
@@ -139,6 +143,7 @@ func testUnfencedHolder(t *testing.T, f *fixture) {
 	f.checkOnlyHolder(t, next)
 	f.waitService(t, next, "after the lost holder was locked")
 	f.fenceLostHolder(t, holder, next)
+	f.waitVerdicts(t, holder, verdict.OK, "on "+next)
 }
 
 func testLostHolderWithoutSuccessor(t *testing.T, f *fixture) {

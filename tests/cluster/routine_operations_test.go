@@ -18,12 +18,10 @@ import (
 // and problems that holdfast-cluster check finds.
 func operationCases() []routineCase {
 	return []routineCase{
-		{name: "rolling-upgrade", expected: "the nodes are upgraded one after another, the one with the floating IP last", run: testRollingUpgrade},
-		{name: "rolling-restart", expected: "the servers restart with new options one after another, the one with the floating IP last", run: testRollingRestart},
+		{name: "rolling-upgrade", expected: "the nodes are upgraded one after another, the holder last, although the command is killed", run: testRollingUpgrade},
+		{name: "rolling-restart", expected: "the servers restart once with new options, the holder last, although the command is killed", run: testRollingRestart},
 		{name: "rolling-restart-degraded", expected: "a node keeps the turn while its server is read-only, desynced or unfit, also if root has a password", run: testDegradedRestart},
 		{name: "interrupted-upgrade", expected: "an upgrade finishes after apt has failed, was killed several times, or has unpacked a package only in part", run: testInterruptedUpgrade},
-		{name: "killed-upgrade", expected: "an upgrade finishes on all nodes although it is killed after each change", run: testKilledUpgrade},
-		{name: "killed-restart", expected: "each server restarts once although the command is killed after each change", run: testKilledRestart},
 		{name: "check-findings", expected: "check finds problems that pcs status does not show", run: testCheckFindings},
 		{name: "handbook", expected: "the commands of the handbook have the described effects", run: testHandbook},
 		{name: "crmsh", expected: "the agents work with crmsh", run: testCrmsh},
@@ -123,16 +121,11 @@ func (f *fixture) serverStartTime(t *testing.T, node string) int {
 }
 
 // testRollingUpgrade upgrades the packages of MariaDB, Galera and Pacemaker with the commands of
-// the guide.
-func testRollingUpgrade(t *testing.T, f *fixture) { f.upgradePackages(t, runOnce) }
-
-// testKilledUpgrade is testRollingUpgrade, but kills the command after each change.
-func testKilledUpgrade(t *testing.T, f *fixture) { f.upgradePackages(t, runWithKills) }
-
-func (f *fixture) upgradePackages(t *testing.T, script string) {
+// the guide. It kills them after each change.
+func testRollingUpgrade(t *testing.T, f *fixture) {
 	t.Helper()
 	f.offerNewerPackages(t, []string{"mariadb-server", "galera-4", "pacemaker", "corosync"}, lab.NodeNames()...)
-	f.runRollingChange(t, script, upgradesGuide(t)[1].commands)
+	f.runRollingChange(t, runWithKills, upgradesGuide(t)[1].commands)
 	for _, node := range lab.NodeNames() {
 		f.checkPackagesUpgraded(t, node)
 	}
@@ -140,19 +133,14 @@ func (f *fixture) upgradePackages(t *testing.T, script string) {
 }
 
 // testRollingRestart changes an option of all servers, and restarts them with the commands of the
-// guide.
-func testRollingRestart(t *testing.T, f *fixture) { f.restartWithOption(t, runOnce, "77") }
-
-// testKilledRestart is testRollingRestart, but kills the command after each change. The option has
-// another value, because the servers may still have that of the other case.
-func testKilledRestart(t *testing.T, f *fixture) { f.restartWithOption(t, runWithKills, "78") }
-
-func (f *fixture) restartWithOption(t *testing.T, script, backLog string) {
+// guide. It kills them after each change.
+func testRollingRestart(t *testing.T, f *fixture) {
+	const backLog = "78"
 	t.Helper()
 	for _, node := range lab.NodeNames() {
 		f.addServerOption(t, node, "back_log="+backLog)
 	}
-	f.runRollingChange(t, script, upgradesGuide(t)[3].commands)
+	f.runRollingChange(t, runWithKills, upgradesGuide(t)[3].commands)
 	for _, node := range lab.NodeNames() {
 		if got := f.runSQL(t, node, "SELECT @@back_log"); got != backLog {
 			t.Errorf("the server of %s has back_log=%s, want %s as in its option file", node, got, backLog)
@@ -221,12 +209,13 @@ func testInterruptedUpgrade(t *testing.T, f *fixture) {
 }
 
 // testCheckFindings causes several problems, one after another. holdfast-cluster check must find
-// each, but only while it exists.
+// each, and none of them before.
 func testCheckFindings(t *testing.T, f *fixture) {
 	holder, others := f.holder(t)
 	node := others[0]
 	const file = optionFile
 	const reject = "nft add table inet routine; nft add chain inet routine in '{ type filter hook input priority 0; }'; nft add rule inet routine in tcp dport 3306 reject"
+	before := f.runCheck(t.Context(), node)
 	for _, test := range []struct{ on, cause, want, repair string }{
 		{node, `mariadb -e "RENAME USER mysql@localhost TO routine@localhost"`, "the server refuses the account mysql",
 			`mariadb -e "RENAME USER routine@localhost TO mysql@localhost"`},
@@ -242,8 +231,8 @@ func testCheckFindings(t *testing.T, f *fixture) {
 		{node, `printf '[mariadbd]\ninnodb_flush_log_at_trx_commit=2\n' > ` + file, "innodb_flush_log_at_trx_commit=2 can lose", "rm " + file},
 		{node, `printf '[mariadbd]\nwsrep_on=OFF\n' > ` + file, "wsrep_on=OFF in " + file + " overrides", "rm " + file},
 	} {
-		if found := f.runCheck(t.Context(), node); strings.Contains(found, test.want) {
-			t.Errorf("check finds %q before there is such a problem:\n%s", test.want, found)
+		if strings.Contains(before, test.want) {
+			t.Errorf("check finds %q before there is such a problem:\n%s", test.want, before)
 		}
 		f.run(t, test.on, "sh", "-ec", test.cause)
 		found := f.runCheck(t.Context(), node)

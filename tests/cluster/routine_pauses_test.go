@@ -20,16 +20,13 @@ const toleratedPause = 5 * time.Second
 // pauseCases are faults after which servers are non-primary for a while.
 func pauseCases() []routineCase {
 	return []routineCase{
-		{name: "short-outage", expected: "an outage of the whole network restarts no server, and moves no floating IP", run: func(t *testing.T, f *fixture) {
-			testShortOutages(t, f, f.dropPackets)
-		}},
-		{name: "short-carrier-loss", expected: "the same if all nodes lose their carrier", run: func(t *testing.T, f *fixture) {
-			testShortOutages(t, f, f.unplugCables)
-		}},
+		{name: "short-outage", expected: "an outage of the whole network restarts no server, and moves no floating IP", run: testShortOutages},
 		{name: "short-pause", expected: "a pause of a node fences no node, and restarts no server", run: testShortPauses},
-		{name: "long-outage", expected: "after a longer outage of the whole network, the service returns by itself", run: testLongOutage},
-		{name: "galera-outage", expected: "if all servers stay non-primary, they stop for an election", run: testGaleraOutage},
-		{name: "non-primary-then-killed", expected: "if all servers are non-primary and one ends, the others stop for an election at once", run: testNonPrimaryThenKilled},
+		{name: "long-outage", expected: "after a longer outage of the whole network, the service returns by itself, without fencing", run: testLongOutage},
+		{name: "galera-outage", expected: "servers that all stay non-primary stop for an election, and at once if one ends", run: inTurn(
+			step{"all stay", testGaleraOutage},
+			step{"one ends", testNonPrimaryThenKilled},
+		)},
 	}
 }
 
@@ -81,17 +78,19 @@ func (f *fixture) pauseNode(t *testing.T, node string, duration time.Duration) {
 	}
 }
 
+func (f *fixture) countAllFencings(t *testing.T) (sum int) {
+	t.Helper()
+	for _, node := range lab.NodeNames() {
+		sum += f.countFencings(t, "db1", node)
+	}
+	return sum
+}
+
 // checkTolerated causes a fault, and fails the test if a node is fenced, a server is restarted, or Pacemaker records a
 // failure. name is the start of the messages.
 func (f *fixture) checkTolerated(t *testing.T, name string, fault func()) {
 	t.Helper()
-	fencings := func() (sum int) {
-		for _, node := range lab.NodeNames() {
-			sum += f.countFencings(t, "db1", node)
-		}
-		return sum
-	}
-	servers, fenced, begin := f.serverStartIDs(t), fencings(), time.Now()
+	servers, fenced, begin := f.serverStartIDs(t), f.countAllFencings(t), time.Now()
 	fault()
 	// An agent that wrongly gives up does so within the tolerated pause and five seconds.
 	for end := time.Now().Add(toleratedPause + 7*time.Second); time.Now().Before(end); time.Sleep(time.Second) {
@@ -107,7 +106,7 @@ func (f *fixture) checkTolerated(t *testing.T, name string, fault func()) {
 		return fmt.Sprint(out, err), err == nil && !strings.Contains(out, "unfit")
 	})
 	f.checkServersNotRestarted(t, name, servers)
-	if now := fencings(); now != fenced {
+	if now := f.countAllFencings(t); now != fenced {
 		t.Errorf("%s: %d nodes were fenced", name, now-fenced)
 	}
 	summary, err := f.client.summarize(begin)
@@ -117,15 +116,17 @@ func (f *fixture) checkTolerated(t *testing.T, name string, fault func()) {
 	t.Logf("%s: the client waited for %v, and wrote on %v", name, summary.interruption, summary.holders)
 }
 
-func testShortOutages(t *testing.T, f *fixture, cutNetwork func(*testing.T, time.Duration)) {
+func testShortOutages(t *testing.T, f *fixture) {
 	readers := []string{"192.168.205.81", "192.168.205.82", "192.168.205.83"}
 	f.setReaders(t, readers...)
 	f.run(t, "db1", "crm_resource", "--wait", "--timeout", "120")
 	starts := f.lastStarts(t, readers...)
-	for _, duration := range []time.Duration{time.Second, toleratedPause} {
-		name := fmt.Sprintf("an outage of %v", duration)
-		f.checkTolerated(t, name, func() { cutNetwork(t, duration) })
-		f.checkLastStarts(t, name, starts)
+	for kind, cutNetwork := range map[string]func(*testing.T, time.Duration){"packets": f.dropPackets, "the carrier": f.unplugCables} {
+		for _, duration := range []time.Duration{time.Second, toleratedPause} {
+			name := fmt.Sprintf("a loss of %s for %v", kind, duration)
+			f.checkTolerated(t, name, func() { cutNetwork(t, duration) })
+			f.checkLastStarts(t, name, starts)
+		}
 	}
 	f.setReaders(t)
 	f.undoAllChanges(t)
@@ -152,15 +153,19 @@ func (f *fixture) waitElection(t *testing.T, begin time.Time) {
 }
 
 func testLongOutage(t *testing.T, f *fixture) {
-	begin := time.Now()
+	fenced, begin := f.countAllFencings(t), time.Now()
 	for _, node := range lab.NodeNames() {
 		unplugCable(t, f, node)
 	}
 	f.waitUnitsDown(t, lab.NodeNames()...)
+	time.Sleep(time.Until(begin.Add(30 * time.Second))) // the least duration of the fault
 	for _, node := range lab.NodeNames() {
 		plugInCable(t, f, node)
 	}
 	f.waitElection(t, begin)
+	if now := f.countAllFencings(t); now != fenced {
+		t.Errorf("%d nodes were fenced, want none", now-fenced)
+	}
 }
 
 // separateServers blocks Galera's traffic, but not that of Corosync, and waits until all nodes have published that they

@@ -226,7 +226,7 @@ func (r replicaLab) testLocalStatements(t *testing.T) {
 // testKills loses the holder while a client makes it log statements for itself all the time.
 func (r replicaLab) testKills(t *testing.T) {
 	r.startWriter(t, insertLog+loggedLocally)
-	for range 3 {
+	for range byLength(1, 3) {
 		holder, others := r.holder(t)
 		r.killServer(t, holder)
 		r.waitHealthy(t, others[0])

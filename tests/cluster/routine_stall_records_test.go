@@ -18,17 +18,12 @@ import (
 // stallRecordCases are about the records and the metrics of crmbridge.
 func stallRecordCases() []routineCase {
 	return []routineCase{{
-		name: "stall-records", run: testStallRecords,
-		expected: "all nodes record a schema change as the client sees it; sla agrees with history, and counts only failovers",
-	}, {
-		name: "lock-records", run: testLockRecords,
-		expected: "all nodes record a lock on the node with the floating IP as the client sees it",
+		name:     "stall-records",
+		run:      inTurn(step{"schema change", testStallRecords}, step{"lock", testLockRecords}, step{"metrics", testDefaultMetrics}),
+		expected: "all nodes record a stall as the client sees it; sla agrees with history; metrics need no setting",
 	}, {
 		name: "monthly-report", run: testMonthlyReport,
 		expected: "each node reports the month of the whole cluster: after an upgrade, without journals, without its own records, and with a node off",
-	}, {
-		name: "default-metrics", run: testDefaultMetrics,
-		expected: "crmbridge serves metrics without a setting, only to nearby clients; it records although the port is taken",
 	}}
 }
 
@@ -62,7 +57,6 @@ func testStallRecords(t *testing.T, f *fixture) {
 	if text := f.run(t, holder, "crmbridge", "history", since); !strings.Contains(text, "(a schema change on db") {
 		t.Errorf("the history does not name the schema change and a node:\n%s", text)
 	}
-	f.purgeCrmbridge(t)
 }
 
 // compareReports reports whether sla has the schema change, one failover of each kind, and the interruptions of history since begin.
@@ -88,9 +82,8 @@ func (f *fixture) compareReports(ctx context.Context, node string, begin time.Ti
 		hasStall && v.Failovers == 1 && v.Planned == 1 && v.Down == down && v.Longest == longest
 }
 
-// testLockRecords locks the server with the floating IP.
+// testLockRecords locks the server with the floating IP. The nodes must have crmbridge.
 func testLockRecords(t *testing.T, f *fixture) {
-	f.installCrmbridge(t)
 	holder, _ := f.holder(t)
 	begin := time.Now()
 	f.runSQL(t, holder, "FLUSH TABLES WITH READ LOCK; DO SLEEP(8)")
@@ -99,7 +92,6 @@ func testLockRecords(t *testing.T, f *fixture) {
 	f.waitHealthy(t, holder)
 	f.run(t, holder, "pcs", "resource", "cleanup") // Pacemaker lists degraded results as failed actions
 	f.waitHealthy(t, holder)
-	f.purgeCrmbridge(t)
 }
 
 // checkStallRecords waits until each node has a record with a cause since begin. It fails the test unless the

@@ -21,7 +21,6 @@ func takeoverCases() []routineCase {
 		{name: "takeover-successor", expected: "the successor follows bans, standby and failures, and a lease yields to Pacemaker", run: testSuccessor},
 		{name: "takeover-off", expected: "no node takes the address in maintenance mode, or from a node that takes no part", run: testNoTakeover},
 		{name: "takeover-keep-out", expected: "a server that Galera excludes again is kept out, and then rejoins without a restart", run: testKeepOut},
-		{name: "takeover-readers", expected: "the address for reading of a node without power is taken over, and returns home", run: testReaderTakeover},
 	}
 }
 
@@ -221,23 +220,4 @@ func testKeepOut(t *testing.T, f *fixture) {
 		t.Errorf("the address has moved from %s to %s", holder, got)
 	}
 	f.checkServersNotRestarted(t, "after the keep-out", servers)
-}
-
-func testReaderTakeover(t *testing.T, f *fixture) {
-	addresses := []string{"192.168.205.81", "192.168.205.82", "192.168.205.83"}
-	f.setReaders(t, addresses...)
-	holder, _ := f.holder(t)
-	for _, address := range addresses {
-		home := f.readHostname(t, address)
-		if home == holder || home == "db1" {
-			continue
-		}
-		reader := floating{readerResource(address), address}
-		f.checkTakeover(t, reader, func(node string) { f.powerOff(t, node) }, func(string) {})
-		f.powerOn(t, home)
-		f.waitAddress(t, home, reader, "started")
-		f.waitCalm(t, reader)
-		return
-	}
-	t.Fatal("no address for reading is on a node without the floating IP")
 }

@@ -49,6 +49,7 @@ func (f *fixture) setFailcount(t *testing.T, node, resource string) {
 	f.run(t, node, "attrd_updater", "--name", "fail-count-"+resource+"#start_0", "--update", "INFINITY")
 }
 
+// testAllKilledThreeTimes also tests the recovery from the binary logs, because InnoDB does not flush a commit.
 func testAllKilledThreeTimes(t *testing.T, f *fixture) {
 	first := time.Now()
 	for range 3 {

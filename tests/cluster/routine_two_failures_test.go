@@ -20,21 +20,14 @@ type failure struct {
 // twoFailureCases are cases in which a second server fails while another one is in standby or
 // cannot start. The third server must continue the service.
 func twoFailureCases() []routineCase {
-	firstFailures := []failure{
-		{"standby", func(t *testing.T, f *fixture, node string) { f.putInStandby(t, node) }},
-		{"broken", breakServer},
-	}
+	standby := failure{"standby", func(t *testing.T, f *fixture, node string) { f.putInStandby(t, node) }}
+	broken := failure{"broken", breakServer}
 	killed := failure{"killed", func(t *testing.T, f *fixture, node string) { f.killServer(t, node) }}
 	powerCut := failure{"power-cut", func(t *testing.T, f *fixture, node string) { f.powerOff(t, node) }}
-	secondFailures := []failure{
-		killed,
-		{"stopped", func(t *testing.T, f *fixture, node string) { f.run(t, node, "systemctl", "stop", "mariadb") }},
-		{"hung", func(t *testing.T, f *fixture, node string) {
-			f.run(t, node, "systemctl", "kill", "--signal=STOP", "mariadb")
-		}},
-		powerCut,
-		{"cable-out", unplugCable},
-	}
+	stopped := failure{"stopped", func(t *testing.T, f *fixture, node string) { f.run(t, node, "systemctl", "stop", "mariadb") }}
+	hung := failure{"hung", func(t *testing.T, f *fixture, node string) {
+		f.run(t, node, "systemctl", "kill", "--signal=STOP", "mariadb")
+	}}
 	var cases []routineCase
 	add := func(first, second failure, onHolder bool) {
 		name := first.name + "-then-" + second.name
@@ -44,17 +37,21 @@ func twoFailureCases() []routineCase {
 		cases = append(cases, routineCase{name: name, expected: "the third server continues the service, as if all nodes were in service",
 			run: func(t *testing.T, f *fixture) { testTwoFailures(t, f, first, second, onHolder) }})
 	}
-	for _, first := range firstFailures {
-		for _, second := range secondFailures {
-			add(first, second, true)
-		}
-		add(first, killed, false)
-		add(first, powerCut, false)
-	}
+	// Both first failures leave an arbitrator, so each second failure needs only one of them.
+	add(standby, powerCut, true)
+	add(standby, stopped, true)
+	add(standby, hung, true)
+	add(standby, killed, false)
+	add(broken, killed, true)
+	add(broken, failure{"cable-out", unplugCable}, true)
+	add(broken, powerCut, false)
 	return append(cases,
 		routineCase{name: "standby-off-then-power-cut", expected: "the service returns when the node with the power cut has booted", run: testPowerCutWithNodeOff},
 		routineCase{name: "arbitrator-after-crash", expected: "the arbitrator uses the present option files, not those of the server's start", run: testArbitratorAfterCrash},
-		routineCase{name: "arbitrator-behind-firewall", expected: "pcs status shows the missing vote until the arbitrator has joined", run: testArbitratorBehindFirewall},
+		routineCase{
+			name: "node-in-standby", expected: "pcs status shows a missing vote; a running cluster deletes galera-bootstrap and galera-ignore",
+			run: func(t *testing.T, f *fixture) { testArbitratorBehindFirewall(t, f); testLateOverride(t, f) },
+		},
 	)
 }
 
@@ -178,12 +175,11 @@ func testArbitratorAfterCrash(t *testing.T, f *fixture) {
 // testArbitratorBehindFirewall blocks Galera's port on a node in standby: first before the arbitrator
 // starts, and then while it is a member.
 func testArbitratorBehindFirewall(t *testing.T, f *fixture) {
-	holder, others := f.holder(t)
-	node := others[0]
+	const witness, node = "db1", "db3"
 	waitMessage := func(want bool) {
 		t.Helper()
 		waitUntil(t, f.timeout, fmt.Sprintf("a missing vote in pcs status to be %v", want), func(ctx context.Context) (string, bool) {
-			out, err := f.Exec(ctx, holder, "pcs", "status", "--full")
+			out, err := f.Exec(ctx, witness, "pcs", "status", "--full")
 			return fmt.Sprint(out, err), err == nil && strings.Contains(out, "no vote in Galera: garbd cannot join") == want
 		})
 	}
@@ -193,7 +189,7 @@ func testArbitratorBehindFirewall(t *testing.T, f *fixture) {
 		f.run(t, node, "systemctl", command, "holdfast-arbitrator")
 		waitMessage(true)
 		f.undoChanges(t, node)
-		f.waitArbitrator(t, holder)
+		f.waitArbitrator(t, witness)
 		waitMessage(false)
 	}
 }

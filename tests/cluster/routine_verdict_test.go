@@ -27,7 +27,6 @@ func verdictCases() []routineCase {
 		{name: "full-run", expected: "with a full /run, the verdict warns and stays current, and a move finds a successor",
 			run: testFullRun},
 		{name: "logs-fill-disk", expected: "status, check, Prometheus and ALERT_COMMAND report binary logs that fill a disk, and the remedy loses none", run: testLogsFillTheDisk},
-		{name: "frozen-sources", expected: "status and the service notice a frozen takeover service, a frozen Corosync and a failed fencing", run: testFrozenSources},
 	}
 }
 
@@ -180,9 +179,4 @@ func testFrozenSources(t *testing.T, f *fixture) {
 	f.undoChanges(t, holder)
 	f.waitVerdicts(t, others[0], verdict.OK, "would survive")
 
-	_, next := f.loseHolder(t)
-	f.waitVerdicts(t, holder, verdict.Unknown, "Corosync does not answer")
-	f.waitVerdicts(t, next, verdict.Warning, "on "+holder+", but the cluster may not survive the loss of another node: the fencing of "+holder+" has failed")
-	f.fenceLostHolder(t, holder, next)
-	f.waitVerdicts(t, holder, verdict.OK, "on "+next)
 }

@@ -16,7 +16,6 @@ import (
 func voteCases() []routineCase {
 	return []routineCase{
 		{name: "power-cut-during-shutdown", expected: "the arbitrator votes while the server still shuts down, so the third server goes on", run: testPowerCutDuringShutdown},
-		{name: "votes-during-restart-all", expected: "each node has an arbitrator during its restart, and never two votes", run: testVotesDuringRestart},
 	}
 }
 
@@ -43,13 +42,10 @@ func testPowerCutDuringShutdown(t *testing.T, f *fixture) {
 	f.waitHealthy(t, survivor)
 }
 
-// testVotesDuringRestart logs for how long a vote is missing.
-func testVotesDuringRestart(t *testing.T, f *fixture) {
-	for _, node := range lab.NodeNames() {
-		f.addServerOption(t, node, "back_log=81")
-	}
-	begin := time.Now()
-	f.runAction(t, "db1", true, "restart", "--all")
+// checkVotesDuringRestart checks that each node had an arbitrator during a restart --all since begin, and never two votes.
+// It logs for how long a vote was missing.
+func (f *fixture) checkVotesDuringRestart(t *testing.T, begin time.Time) {
+	t.Helper()
 	view := regexp.MustCompile(`(?m)^(\d+\.\d+) .*New COMPONENT: primary = yes, .* memb_num = (\d+)`)
 	since := "--since=@" + strconv.FormatInt(begin.Unix(), 10)
 	for _, node := range lab.NodeNames() {
@@ -74,5 +70,4 @@ func testVotesDuringRestart(t *testing.T, f *fixture) {
 			t.Errorf("the arbitrator of %s has not joined:\n%s", node, log)
 		}
 	}
-	f.checkNoFailedActions(t)
 }

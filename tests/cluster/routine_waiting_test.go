@@ -27,7 +27,7 @@ func waitingCases() []routineCase {
 	return []routineCase{
 		{name: "waiting-clients-many", expected: "after a power cut, thousands of old clients and the youngest ones get an error", run: testManyWaitingClients},
 		{name: "waiting-clients-fenced", expected: "clients that connect while the holder has no Corosync get an error when it is fenced", run: testClientsOfFencedHolder},
-		{name: "waiting-clients-reader", expected: "the clients of an address for reading get an error, and those of other nodes go on", run: testWaitingReaders},
+		{name: "waiting-clients-reader", expected: "an address for reading is taken over and returns; only its clients get an error", run: testWaitingReaders},
 		{name: "waiting-clients-ipv6", expected: "young clients of an IPv6 address get an error after a power cut", run: testWaitingIPv6},
 		{name: "waiting-clients-keepalive", expected: "with the documented keepalive, a client that no node resets gets an error", run: testKeepalive},
 	}
@@ -237,18 +237,24 @@ func testClientsOfFencedHolder(t *testing.T, f *fixture) {
 func testWaitingReaders(t *testing.T, f *fixture) {
 	addresses := []string{"192.168.205.81", "192.168.205.82", "192.168.205.83"}
 	f.setReaders(t, addresses...)
-	holder, others := f.holder(t)
+	_, others := f.holder(t)
 	victim := others[len(others)-1]
-	clients := map[string]*silentClients{}
+	clients, readers := map[string]*silentClients{}, map[string]floating{}
 	for _, address := range addresses {
-		f.waitSuccessor(t, floating{readerResource(address), address})
-		clients[f.readHostname(t, address)] = f.newSilentClients(t, address)
+		reader := floating{readerResource(address), address}
+		f.waitSuccessor(t, reader)
+		home := f.readHostname(t, address)
+		clients[home], readers[home] = f.newSilentClients(t, address), reader
+		f.powerOn(t, victim)
+		f.waitAddress(t, victim, readers[victim], "started")
+		f.waitCalm(t, readers[victim])
+		f.setReaders(t)
+		f.undoAllChanges(t)
 	}
 	for _, c := range clients {
 		c.start(t, 20)
 	}
-	f.powerOff(t, victim)
-	f.waitLost(t, holder, victim)
+	f.checkTakeover(t, readers[victim], func(node string) { f.powerOff(t, node) }, func(string) {})
 	clients[victim].checkReset(t, "clients of "+victim, time.Now())
 	for node, c := range clients {
 		if n := len(c.stillWaiting()); node != victim && n != 20 {
