@@ -17,12 +17,16 @@ import (
 // failed must return without an operator.
 func corosyncCases() []routineCase {
 	return []routineCase{
-		{name: "corosync-killed-unfenced", expected: "the node rejoins without a boot, and only one node keeps the floating IP", run: testCorosyncKilledWithoutFencing},
+		{name: "corosync-unfenced", expected: "the node rejoins without a boot, after two seconds or more, and only one node keeps the floating IP", run: inTurn(
+			step{"killed", testCorosyncKilledWithoutFencing},
+			step{"link returns at once", testLinkReturnsAtOnce},
+		)},
 		{name: "corosync-fails-at-boot", expected: "Corosync and Pacemaker start later, and the node rejoins", run: testCorosyncFailsAtBoot},
-		{name: "link-returns-at-once", expected: "a node whose link fails briefly stays out for two seconds, and then rejoins", run: testLinkReturnsAtOnce},
 		{name: "flapping-cable-on-dc", expected: "the service returns about as fast as if the cable had stayed out", run: testFlappingCableOnDC},
-		{name: "changed-link-timeout", expected: "setup changes LINK_TIMEOUT on all nodes, and restarts no server", run: testChangedLinkTimeout},
-		{name: "redundant-link", expected: "setup adds a second link, and the loss of the first one changes nothing", run: testRedundantLink},
+		{name: "changed-links", expected: "setup changes LINK_TIMEOUT, and adds a link that replaces the first one; no server restarts", run: inTurn(
+			step{"timeout", testChangedLinkTimeout},
+			step{"second link", testRedundantLink},
+		)},
 	}
 }
 

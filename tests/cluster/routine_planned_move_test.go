@@ -15,10 +15,15 @@ import (
 // plannedMoveCases are moves of the floating IP with drain_timeout and catch_up_timeout.
 func plannedMoveCases() []routineCase {
 	return []routineCase{
-		{name: "drain-commits", expected: "a transaction that is open at a planned move commits before the new node admits a writer", run: testDrainCommits},
-		{name: "drain-times-out", expected: "with the shipped settings, a transaction that outlasts a planned move cannot commit", run: testDrainTimesOut},
-		{name: "catch-up", expected: "a node that lags behind takes the floating IP only when it has caught up", run: testCatchUp},
-		{name: "catch-up-after-crash", expected: "after a crash, a node that lags behind takes the floating IP only when it has caught up", run: testCatchUpAfterCrash},
+		{name: "drain", expected: "a transaction that is open at a planned move commits before the new node admits a writer, or never", run: inTurn(
+			step{"times out", testDrainTimesOut},
+			step{"waiting client", testWaitingClient},
+			step{"commits", testDrainCommits},
+		)},
+		{name: "catch-up", expected: "a node that lags behind takes the floating IP only when it has caught up", run: inTurn(
+			step{"move", testCatchUp},
+			step{"crash", testCatchUpAfterCrash},
+		)},
 	}
 }
 

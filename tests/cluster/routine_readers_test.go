@@ -21,7 +21,6 @@ import (
 func readerCases() []routineCase {
 	return []routineCase{
 		{name: "readers", expected: "each node serves reads, and a failure moves only the address for reading of its node", run: testReaders},
-		{name: "waiting-client", expected: "a client that waits for an answer is reset when the floating IP has moved", run: testWaitingClient},
 		{name: "waiting-client-power-cut", expected: "clients that wait for a node without power are reset when the floating IP has moved", run: testWaitingClientPowerCut},
 	}
 }

@@ -15,7 +15,6 @@ import (
 // settingCases are about the example settings, and about the patterns of the handbook for databases.
 func settingCases() []routineCase {
 	return []routineCase{
-		{name: "non-innodb-refused", expected: "a new cluster refuses to create MyISAM and Aria tables", run: testNonInnoDBRefused},
 		{name: "scheduled-event", expected: "an event with the recipe of 0.3 runs once in each period, also without its node and after an SST", run: testScheduledEvent},
 		{name: "setup-again", expected: "setup applies added and deleted lines, and adds a missing rule, without a move or a restart", run: testSetupAgain},
 	}

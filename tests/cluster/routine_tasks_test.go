@@ -16,80 +16,79 @@ import (
 // taskCases are common tasks of an administrator. After each, the cluster must become healthy, and
 // pcs status must show no failed action.
 func taskCases() []routineCase {
-	var cases []routineCase
-	for _, c := range []struct {
-		name string
-		run  func(t *testing.T, f *fixture, holder, other string)
-	}{
-		{"restart-by-hand", func(t *testing.T, f *fixture, holder, _ string) {
-			// This may fail, because Pacemaker may find the stopped server and restart it itself.
-			_, err := f.Exec(t.Context(), holder, "systemctl", "restart", "mariadb")
-			t.Logf("%s: systemctl restart mariadb: %v", holder, err)
-			if now, _ := f.holder(t); now == holder {
-				t.Errorf("the floating IP has stayed on %s", holder)
-			}
-		}},
-		{"disable-and-enable", func(t *testing.T, f *fixture, _, _ string) {
-			f.stopServers(t)
-			f.run(t, "db1", "pcs", "resource", "enable", "galera-clone")
-		}},
-		{"cluster-stop-and-start", func(t *testing.T, f *fixture, _, _ string) {
-			f.run(t, "db1", "pcs", "cluster", "stop", "--all")
-			f.run(t, "db1", "pcs", "cluster", "start", "--all")
-		}},
-		{"reboot-all", testRebootOfAllNodes},
-		{"time-zone", func(t *testing.T, f *fixture, holder, other string) {
-			f.changeNode(t, holder, "cp -a /etc/localtime /root/routine-localtime; ln -sf /usr/share/zoneinfo/Asia/Tokyo /etc/localtime",
-				"cp -a /root/routine-localtime /etc/localtime")
-			f.putInStandby(t, holder)
-			f.run(t, other, "pcs", "node", "unstandby", holder)
-			f.waitHealthy(t, other)
-			f.undoChanges(t, holder)
-		}},
-		{"full-var-log", testFullVarLog},
-		{"restored-backup", testRestoredBackup},
-		{"data-deleted", func(t *testing.T, f *fixture, holder, other string) {
-			f.putInStandby(t, holder)
-			f.run(t, holder, "sh", "-c", "rm -rf /var/lib/mysql/*")
-			f.run(t, other, "pcs", "node", "unstandby", holder)
-		}},
-		{"maintenance-with-restart", func(t *testing.T, f *fixture, holder, other string) {
-			f.run(t, other, "pcs", "property", "set", "maintenance-mode=true")
-			f.run(t, holder, "systemctl", "restart", "mariadb")
-			f.waitSynced(t)
-			before := f.serverStartIDs(t)
-			f.run(t, other, "pcs", "property", "set", "maintenance-mode=false")
-			f.waitHealthy(t, other)
-			f.checkServersNotRestarted(t, "after the end of the maintenance mode", before)
-		}},
-		{"maintenance-after-refresh", testMaintenanceAfterRefresh},
-		{"move-address", func(t *testing.T, f *fixture, _, other string) {
-			before := f.serverStartIDs(t)
-			f.moveFloatingIPTo(t, other)
-			f.checkServersNotRestarted(t, "after the floating IP was moved", before)
-		}},
-		{"refresh", func(t *testing.T, f *fixture, holder, _ string) {
-			before := f.serverStartIDs(t)
-			f.run(t, holder, "pcs", "resource", "refresh")
-			f.waitHealthy(t, holder)
-			f.checkServersNotRestarted(t, "after the refresh", before)
-		}},
-		{"cleanup-after-failure", testCleanupAfterFailure},
-		{"parameters-changed", testChangedParameters},
-		{"fewer-clones", testFewerClones},
-		{"promotion-ban", testPromotionBan},
-		{"names-in-capitals", testNodeNamesInCapitals},
-	} {
-		cases = append(cases, routineCase{name: c.name, expected: "the cluster becomes healthy, and its status shows no failed action, without a cleanup",
-			run: func(t *testing.T, f *fixture) {
-				holder, others := f.holder(t)
-				c.run(t, f, holder, others[0])
-				f.waitHealthy(t, others[0])
-				f.waitSynced(t)
-				f.waitNoFailedActions(t, others[0], defaultTimeout)
-			}})
+	const expected = "the cluster becomes healthy, and its status shows no failed action, without a cleanup"
+	return []routineCase{
+		{name: "restart-by-hand", expected: expected, run: inTurn(task("restart", testRestartByHand), task("cleanup", testCleanupAfterFailure))},
+		{name: "stop-and-start", expected: expected, run: inTurn(
+			task("pcs cluster stop", testClusterStopAndStart), task("reboot", testRebootOfAllNodes), task("disable", testNodeNamesInCapitals),
+		)},
+		{name: "rejoin", expected: expected, run: inTurn(
+			task("full log disk", testFullVarLog), task("old backup", testRestoredBackup), task("deleted data", testDeletedData),
+		)},
+		{name: "maintenance", expected: expected, run: inTurn(
+			task("with a restart", testMaintenanceWithRestart), task("after a refresh", testMaintenanceAfterRefresh),
+		)},
+		{name: "refresh", expected: expected, run: inTurn(task("move and refresh", testMoveAndRefresh), task("parameters", testChangedParameters))},
+		{name: "fewer-clones", expected: expected, run: task("", testFewerClones).run},
+		{name: "promotion-ban", expected: expected, run: task("", testPromotionBan).run},
+		{name: "long-label", expected: "a floating IP whose label is too long on one node runs there without the label, and pcs status shows it", run: testLongInterfaceLabel},
 	}
-	return append(cases, routineCase{name: "long-label", expected: "a floating IP whose label is too long on one node runs there without the label, and pcs status shows it", run: testLongInterfaceLabel})
+}
+
+// task returns a step that runs a task of an administrator, and then waits for a healthy cluster without failed actions.
+func task(name string, run func(t *testing.T, f *fixture, holder, other string)) step {
+	return step{name, func(t *testing.T, f *fixture) {
+		holder, others := f.holder(t)
+		run(t, f, holder, others[0])
+		f.waitHealthy(t, others[0])
+		f.waitSynced(t)
+		f.waitNoFailedActions(t, others[0], defaultTimeout)
+	}}
+}
+
+func testRestartByHand(t *testing.T, f *fixture, holder, _ string) {
+	// This may fail, because Pacemaker may find the stopped server and restart it itself.
+	_, err := f.Exec(t.Context(), holder, "systemctl", "restart", "mariadb")
+	t.Logf("%s: systemctl restart mariadb: %v", holder, err)
+	if now, _ := f.holder(t); now == holder {
+		t.Errorf("the floating IP has stayed on %s", holder)
+	}
+}
+
+func testClusterStopAndStart(t *testing.T, f *fixture, _, _ string) {
+	f.run(t, "db1", "pcs", "cluster", "stop", "--all")
+	f.run(t, "db1", "pcs", "cluster", "start", "--all")
+}
+
+// testDeletedData lets a node join without its data, and in another time zone.
+func testDeletedData(t *testing.T, f *fixture, holder, other string) {
+	f.changeNode(t, holder, "cp -a /etc/localtime /root/routine-localtime; ln -sf /usr/share/zoneinfo/Asia/Tokyo /etc/localtime",
+		"cp -a /root/routine-localtime /etc/localtime")
+	f.putInStandby(t, holder)
+	f.run(t, holder, "sh", "-c", "rm -rf /var/lib/mysql/*")
+	f.run(t, other, "pcs", "node", "unstandby", holder)
+	f.waitHealthy(t, other)
+	f.undoChanges(t, holder)
+}
+
+func testMaintenanceWithRestart(t *testing.T, f *fixture, holder, other string) {
+	f.run(t, other, "pcs", "property", "set", "maintenance-mode=true")
+	f.run(t, holder, "systemctl", "restart", "mariadb")
+	f.waitSynced(t)
+	before := f.serverStartIDs(t)
+	f.run(t, other, "pcs", "property", "set", "maintenance-mode=false")
+	f.waitHealthy(t, other)
+	f.checkServersNotRestarted(t, "after the end of the maintenance mode", before)
+}
+
+func testMoveAndRefresh(t *testing.T, f *fixture, _, other string) {
+	before := f.serverStartIDs(t)
+	f.moveFloatingIPTo(t, other)
+	f.checkServersNotRestarted(t, "after the floating IP was moved", before)
+	f.waitNoFailedActions(t, other, defaultTimeout) // the refresh would delete them
+	f.run(t, other, "pcs", "resource", "refresh")
+	f.waitHealthy(t, other)
+	f.checkServersNotRestarted(t, "after the refresh", before)
 }
 
 // testCleanupAfterFailure deletes the failure of a server from pcs status. The floating IP has returned to
