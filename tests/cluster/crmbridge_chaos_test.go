@@ -30,7 +30,7 @@ const recordsDir = "../../build/records"
 func testCrmbridgeAgainstChaos(t *testing.T) {
 	duration, seed := testDuration(t, time.Minute), testSeed(t)
 	t.Logf("to repeat the random faults: SEED=%d", seed)
-	faults := testFaults(fault.Catalogue(), "database-kill database-hang cable-out address-deleted read-lock standby")
+	faults := testFaults(fault.Catalogue(), "database-kill database-hang cable-out address-deleted planned-move standby")
 	f := startComparisonLab(t)
 	c := newChaosDir(t, f)
 	var injected []result.Fault

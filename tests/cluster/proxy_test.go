@@ -3,8 +3,6 @@
 package cluster
 
 import (
-	"cmp"
-	"os"
 	"path/filepath"
 	"regexp"
 	"slices"

@@ -17,7 +17,8 @@ func accountCases() []routineCase {
 		{name: "root-password", expected: "no server stops, and the status shows a refused login", run: func(t *testing.T, f *fixture) {
 			testChangedAccount(t, f, "ALTER USER root@localhost IDENTIFIED BY 'secret'", true)
 		}},
-		{name: "root-account", expected: "the same if root is renamed or locked; an expired password has no effect", run: testUnusableRoot},
+		{name: "root-account", expected: "the same if root is renamed or locked; an expired password has no effect",
+			run: testUnusableRoot},
 		{name: "max-connections", expected: "a server without free connections keeps running, and the status shows it", run: inTurn(
 			step{"with writes", testNoFreeConnection},
 			step{"reserved connection", testReservedConnection},

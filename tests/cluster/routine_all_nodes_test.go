@@ -18,13 +18,17 @@ import (
 // allNodesCases run holdfast-cluster on one node for the whole cluster.
 func allNodesCases() []routineCase {
 	return []routineCase{
-		{name: "cluster-status", expected: "status says from any node whether clients can commit, and check knows the database and the other nodes", run: inTurn(
-			step{"frozen sources", testFrozenSources},
-			step{"status and check", testClusterStatus},
-		)},
+		{name: "cluster-status",
+			expected: "status says from any node whether clients can commit, and check knows the database and the other nodes",
+			run: inTurn(
+				step{"frozen sources", testFrozenSources},
+				step{"status and check", testClusterStatus},
+			)},
 		{name: "restart-all", expected: "restart --all goes on without its terminal, notices a deleted file, waits for a backup, and can be aborted", run: testRestartAll},
 		{name: "upgrade-all", expected: "upgrade --all reboots a node, and goes on after a failure", run: testUpgradeAll},
-		{name: "encrypt-and-rekey-all", expected: "rows are readable before encrypt --all; it and rekey --all finish, and no secret is in the CIB", run: testEncryptAndRekeyAll},
+		{name: "encrypt-and-rekey-all",
+			expected: "rows are readable before encrypt --all; it and rekey --all finish, and no secret is in the CIB",
+			run:      testEncryptAndRekeyAll},
 		{name: "old-and-new-program", expected: "a node with the released program takes its turn in upgrade --all, which refuses while its service is down", run: testOldAndNewProgram},
 	}
 }

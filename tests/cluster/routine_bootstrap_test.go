@@ -16,10 +16,11 @@ import (
 // bootstrapCases are cases in which no server runs, and one node must bootstrap the cluster.
 func bootstrapCases() []routineCase {
 	return []routineCase{
-		{name: "custom-execstart", expected: "the server starts with the settings of the administrator in its unit, except Restart=always", run: inTurn(
-			step{"start", testCustomExecStart},
-			step{"all servers are killed", testRestartAlways},
-		)},
+		{name: "custom-execstart", expected: "the server starts with the settings of the administrator in its unit, except Restart=always",
+			run: inTurn(
+				step{"start", testCustomExecStart},
+				step{"all servers are killed", testRestartAlways},
+			)},
 		{name: "damaged-node", expected: "the other nodes wait for a damaged node, pcs status shows that, and galera-ignore ends it at once", run: testDamagedNode},
 		{name: "galera-new-cluster", expected: "a stopped cluster can be started with galera_new_cluster in maintenance mode", run: testGaleraNewCluster},
 		{name: "foreign-data", expected: "a node with the data of another cluster does not join, and keeps its data", run: testForeignData},

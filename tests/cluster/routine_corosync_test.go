@@ -17,16 +17,19 @@ import (
 // failed must return without an operator.
 func corosyncCases() []routineCase {
 	return []routineCase{
-		{name: "corosync-unfenced", expected: "the node rejoins without a boot, after two seconds or more, and only one node keeps the floating IP", run: inTurn(
-			step{"killed", testCorosyncKilledWithoutFencing},
-			step{"link returns at once", testLinkReturnsAtOnce},
-		)},
+		{name: "corosync-unfenced",
+			expected: "the node rejoins without a boot, after two seconds or more, and only one node keeps the floating IP",
+			run: inTurn(
+				step{"killed", testCorosyncKilledWithoutFencing},
+				step{"link returns at once", testLinkReturnsAtOnce},
+			)},
 		{name: "corosync-fails-at-boot", expected: "Corosync and Pacemaker start later, and the node rejoins", run: testCorosyncFailsAtBoot},
 		{name: "flapping-cable-on-dc", expected: "the service returns about as fast as if the cable had stayed out", run: testFlappingCableOnDC},
-		{name: "changed-links", expected: "setup changes LINK_TIMEOUT, and adds a link that replaces the first one; no server restarts", run: inTurn(
-			step{"timeout", testChangedLinkTimeout},
-			step{"second link", testRedundantLink},
-		)},
+		{name: "changed-links", expected: "setup changes LINK_TIMEOUT, and adds a link that replaces the first one; no server restarts",
+			run: inTurn(
+				step{"timeout", testChangedLinkTimeout},
+				step{"second link", testRedundantLink},
+			)},
 	}
 }
 

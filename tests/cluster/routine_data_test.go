@@ -16,14 +16,15 @@ func dataCases() []routineCase {
 		{name: "unmounted-volume", expected: "a cluster whose volumes are not mounted does not start empty, and starts when they are mounted", run: testUnmountedVolumes},
 		{name: "unmounted-volume-on-one", expected: "a node without its volume does not start or gets an SST, and the others keep running", run: testUnmountedVolume},
 		{name: "no-grastate", expected: "the cluster starts with all data although grastate.dat is missing on all nodes", run: testMissingGrastateOnAllNodes},
-		{name: "wrong-options", expected: "the status names a wrong setting of one server, which keeps out or gets no floating IP", run: inTurn(
-			step{"hidden TLS options", testHiddenTLSOptions},
-			step{"ExecStart", testExecStartWithoutVariables},
-			step{"page size", testWrongPageSize},
-			step{"bind_address", testBindAddress},
-			step{"port", testAnotherPort},
-			step{"datadir", testDatadirInOptionFile},
-		)},
+		{name: "wrong-options", expected: "the status names a wrong setting of one server, which keeps out or gets no floating IP",
+			run: inTurn(
+				step{"hidden TLS options", testHiddenTLSOptions},
+				step{"ExecStart", testExecStartWithoutVariables},
+				step{"page size", testWrongPageSize},
+				step{"bind_address", testBindAddress},
+				step{"port", testAnotherPort},
+				step{"datadir", testDatadirInOptionFile},
+			)},
 	}
 }
 

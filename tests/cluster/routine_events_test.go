@@ -16,7 +16,9 @@ import (
 // eventCases are about monitors that wait for events.
 func eventCases() []routineCase {
 	return []routineCase{
-		{name: "failure-events", expected: "a monitor that waits reports a failure at once, also without crmbridge, and Pacemaker counts it once", run: testFailureEvents},
+		{name: "failure-events",
+			expected: "a monitor that waits reports a failure at once, also without crmbridge, and Pacemaker counts it once",
+			run:      testFailureEvents},
 		{name: "no-false-events", expected: "planned actions of Pacemaker and administrators are not reported as failures", run: testNoFalseEvents},
 		{name: "lost-attributes", expected: "no server stops when Pacemaker has lost the attributes of all nodes", run: testLostAttributes},
 	}
@@ -183,7 +185,8 @@ func testFailureEvents(t *testing.T, f *fixture) {
 		{"systemctl kill --signal=KILL %[1]s; systemctl stop %[1]s", "TERM"}, // or systemd would restart it
 	} {
 		for _, node := range lab.NodeNames() {
-			f.changeNode(t, node, fmt.Sprintf(round.command, crmbridgeUnit), fmt.Sprintf("systemctl thaw %[1]s; systemctl start %[1]s", crmbridgeUnit))
+			f.changeNode(t, node, fmt.Sprintf(round.command, crmbridgeUnit),
+				fmt.Sprintf("systemctl thaw %[1]s; systemctl start %[1]s", crmbridgeUnit))
 		}
 		holder, others := f.holder(t)
 		f.testDeletedFloatingIP(t, holder)

@@ -18,10 +18,12 @@ func fitnessCases() []routineCase {
 	return []routineCase{
 		{name: "obstacles", expected: "the floating IP leaves a locked or refusing server, goes to no such server, and nothing restarts", run: testObstacles},
 		{name: "lost-accounts", expected: "the floating IP leaves a server that has lost its accounts", run: testLostAccounts},
-		{name: "disk-stalls", expected: "the floating IP avoids a disk that stalled seconds ago; a lasting stall restarts the server, without fencing", run: inTurn(
-			step{"hiccups", testDiskHiccups},
-			step{"lasting", testLastingDiskStall},
-		)},
+		{name: "disk-stalls",
+			expected: "the floating IP avoids a disk that stalled seconds ago; a lasting stall restarts the server, without fencing",
+			run: inTurn(
+				step{"hiccups", testDiskHiccups},
+				step{"lasting", testLastingDiskStall},
+			)},
 		{name: "outvoted", expected: "an outvoted node waits without space, and otherwise keeps its rows beside those of the SST", run: testOutvotedNode},
 	}
 }

@@ -20,7 +20,8 @@ import (
 // haproxyCases are about HAProxy in front of the cluster.
 func haproxyCases() []routineCase {
 	return []routineCase{
-		{name: "haproxy", expected: "no read is old; HAProxy stops using a killed server at once, and a drain causes no error", run: testHAProxy},
+		{name: "haproxy", expected: "no read is old; HAProxy stops using a killed server at once, and a drain causes no error",
+			run: testHAProxy},
 		{name: "haproxy-writes", expected: "HAProxy sends writes only to the holder, through the writer port", run: testHAProxyWrites},
 	}
 }

@@ -18,8 +18,10 @@ import (
 // and problems that holdfast-cluster check finds.
 func operationCases() []routineCase {
 	return []routineCase{
-		{name: "rolling-upgrade", expected: "the nodes are upgraded one after another, the holder last, although the command is killed", run: testRollingUpgrade},
-		{name: "rolling-restart", expected: "the servers restart once with new options, the holder last, although the command is killed", run: testRollingRestart},
+		{name: "rolling-upgrade", expected: "the nodes are upgraded one after another, the holder last, although the command is killed",
+			run: testRollingUpgrade},
+		{name: "rolling-restart", expected: "the servers restart once with new options, the holder last, although the command is killed",
+			run: testRollingRestart},
 		{name: "rolling-restart-degraded", expected: "a node keeps the turn while its server is read-only, desynced or unfit, also if root has a password", run: testDegradedRestart},
 		{name: "interrupted-upgrade", expected: "an upgrade finishes after apt has failed, was killed several times, or has unpacked a package only in part", run: testInterruptedUpgrade},
 		{name: "check-findings", expected: "check finds problems that pcs status does not show", run: testCheckFindings},
@@ -123,7 +125,6 @@ func (f *fixture) serverStartTime(t *testing.T, node string) int {
 // testRollingUpgrade upgrades the packages of MariaDB, Galera and Pacemaker with the commands of
 // the guide. It kills them after each change.
 func testRollingUpgrade(t *testing.T, f *fixture) {
-	t.Helper()
 	f.offerNewerPackages(t, []string{"mariadb-server", "galera-4", "pacemaker", "corosync"}, lab.NodeNames()...)
 	f.runRollingChange(t, runWithKills, upgradesGuide(t)[1].commands)
 	for _, node := range lab.NodeNames() {
@@ -136,7 +137,6 @@ func testRollingUpgrade(t *testing.T, f *fixture) {
 // guide. It kills them after each change.
 func testRollingRestart(t *testing.T, f *fixture) {
 	const backLog = "78"
-	t.Helper()
 	for _, node := range lab.NodeNames() {
 		f.addServerOption(t, node, "back_log="+backLog)
 	}

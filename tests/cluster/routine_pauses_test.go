@@ -20,9 +20,11 @@ const toleratedPause = 5 * time.Second
 // pauseCases are faults after which servers are non-primary for a while.
 func pauseCases() []routineCase {
 	return []routineCase{
-		{name: "short-outage", expected: "an outage of the whole network restarts no server, and moves no floating IP", run: testShortOutages},
+		{name: "short-outage", expected: "an outage of the whole network restarts no server, and moves no floating IP",
+			run: testShortOutages},
 		{name: "short-pause", expected: "a pause of a node fences no node, and restarts no server", run: testShortPauses},
-		{name: "long-outage", expected: "after a longer outage of the whole network, the service returns by itself, without fencing", run: testLongOutage},
+		{name: "long-outage", expected: "after a longer outage of the whole network, the service returns by itself, without fencing",
+			run: testLongOutage},
 		{name: "galera-outage", expected: "servers that all stay non-primary stop for an election, and at once if one ends", run: inTurn(
 			step{"all stay", testGaleraOutage},
 			step{"one ends", testNonPrimaryThenKilled},

@@ -15,11 +15,12 @@ import (
 // plannedMoveCases are moves of the floating IP with drain_timeout and catch_up_timeout.
 func plannedMoveCases() []routineCase {
 	return []routineCase{
-		{name: "drain", expected: "a transaction that is open at a planned move commits before the new node admits a writer, or never", run: inTurn(
-			step{"times out", testDrainTimesOut},
-			step{"waiting client", testWaitingClient},
-			step{"commits", testDrainCommits},
-		)},
+		{name: "drain", expected: "a transaction that is open at a planned move commits before the new node admits a writer, or never",
+			run: inTurn(
+				step{"times out", testDrainTimesOut},
+				step{"waiting client", testWaitingClient},
+				step{"commits", testDrainCommits},
+			)},
 		{name: "catch-up", expected: "a node that lags behind takes the floating IP only when it has caught up", run: inTurn(
 			step{"move", testCatchUp},
 			step{"crash", testCatchUpAfterCrash},

@@ -19,11 +19,12 @@ import (
 // recoveryCases are cases in which the cluster must recover quickly, or without failed actions.
 func recoveryCases() []routineCase {
 	return []routineCase{
-		{name: "reinstalled-packages", expected: "apt on one node or on all causes no fencing, no ban, and no lasting failed action", run: inTurn(
-			step{"one server", testUpgradeOfOneServer},
-			step{"all servers", testUpgradeOfAllServers},
-			step{"Pacemaker", testReinstalledPacemaker},
-		)},
+		{name: "reinstalled-packages", expected: "apt on one node or on all causes no fencing, no ban, and no lasting failed action",
+			run: inTurn(
+				step{"one server", testUpgradeOfOneServer},
+				step{"all servers", testUpgradeOfAllServers},
+				step{"Pacemaker", testReinstalledPacemaker},
+			)},
 		{name: "unreachable-fence-device", expected: "the service survives a power cut without the fence device, and recovers when the device is back", run: testUnreachableFenceDevice},
 		{name: "frozen-unit", expected: "a frozen server is stopped within a minute, and no node is fenced", run: testFrozenUnit},
 	}

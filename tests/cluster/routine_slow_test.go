@@ -15,10 +15,11 @@ import (
 // slowCases are about servers that work, but need long.
 func slowCases() []routineCase {
 	return []routineCase{
-		{name: "slow-node", expected: "the other nodes go on without a slow one, which catches up, or is taken out beyond max_backlog", run: inTurn(
-			step{"catches up", testSlowNode},
-			step{"backlog", testBacklog},
-		)},
+		{name: "slow-node", expected: "the other nodes go on without a slow one, which catches up, or is taken out beyond max_backlog",
+			run: inTurn(
+				step{"catches up", testSlowNode},
+				step{"backlog", testBacklog},
+			)},
 		{name: "cluster-stalls", expected: "a long ALTER and a table without a primary key show in pcs status, and move and restart nothing", run: testClusterStalls},
 		{name: "standby-during-alter", expected: "a server ends its ALTER after its stop has returned, and the floating IP can move meanwhile", run: testStandbyDuringAlter},
 		{name: "alter-during-join", expected: "a joiner that applies an ALTER for longer than restart_after is not restarted", run: testAlterDuringJoin},

@@ -18,8 +18,10 @@ import (
 // stallRecordCases are about the records and the metrics of crmbridge.
 func stallRecordCases() []routineCase {
 	return []routineCase{{
-		name:     "stall-records",
-		run:      inTurn(step{"schema change", testStallRecords}, step{"lock", testLockRecords}, step{"metrics", testDefaultMetrics}),
+		name: "stall-records",
+		run: inTurn(
+			step{"schema change", testStallRecords}, step{"lock", testLockRecords}, step{"metrics", testDefaultMetrics},
+		),
 		expected: "all nodes record a stall as the client sees it; sla agrees with history; metrics need no setting",
 	}, {
 		name: "monthly-report", run: testMonthlyReport,

@@ -13,10 +13,12 @@ import (
 // tableCases are about the tables of applications, and about writes that would stay on one node.
 func tableCases() []routineCase {
 	return []routineCase{
-		{name: "local-writes", expected: "the servers refuse tables and writes that would stay on one node, and check reports what they cannot refuse", run: inTurn(
-			step{"other engines", testNonInnoDBRefused},
-			step{"writes", testLocalWrites},
-		)},
+		{name: "local-writes",
+			expected: "the servers refuse tables and writes that would stay on one node, and check reports what they cannot refuse",
+			run: inTurn(
+				step{"other engines", testNonInnoDBRefused},
+				step{"writes", testLocalWrites},
+			)},
 		{name: "applications", expected: "Django and MLflow install with an account that owns only its database, and work after a failover", run: testApplications},
 		{name: "differences", expected: "a cluster differs from a single server as applications.md describes", run: testDifferences},
 		{name: "convert", expected: "convert gives the rows of each node to all nodes, refuses different copies, and survives a kill", run: testConvert},

@@ -18,9 +18,12 @@ import (
 func taskCases() []routineCase {
 	const expected = "the cluster becomes healthy, and its status shows no failed action, without a cleanup"
 	return []routineCase{
-		{name: "restart-by-hand", expected: expected, run: inTurn(task("restart", testRestartByHand), task("cleanup", testCleanupAfterFailure))},
+		{name: "restart-by-hand", expected: expected, run: inTurn(
+			task("restart", testRestartByHand), task("cleanup", testCleanupAfterFailure),
+		)},
 		{name: "stop-and-start", expected: expected, run: inTurn(
-			task("pcs cluster stop", testClusterStopAndStart), task("reboot", testRebootOfAllNodes), task("disable", testNodeNamesInCapitals),
+			task("pcs cluster stop", testClusterStopAndStart), task("reboot", testRebootOfAllNodes),
+			task("disable", testNodeNamesInCapitals),
 		)},
 		{name: "rejoin", expected: expected, run: inTurn(
 			task("full log disk", testFullVarLog), task("old backup", testRestoredBackup), task("deleted data", testDeletedData),
@@ -28,10 +31,14 @@ func taskCases() []routineCase {
 		{name: "maintenance", expected: expected, run: inTurn(
 			task("with a restart", testMaintenanceWithRestart), task("after a refresh", testMaintenanceAfterRefresh),
 		)},
-		{name: "refresh", expected: expected, run: inTurn(task("move and refresh", testMoveAndRefresh), task("parameters", testChangedParameters))},
+		{name: "refresh", expected: expected, run: inTurn(
+			task("move and refresh", testMoveAndRefresh), task("parameters", testChangedParameters),
+		)},
 		{name: "fewer-clones", expected: expected, run: task("", testFewerClones).run},
 		{name: "promotion-ban", expected: expected, run: task("", testPromotionBan).run},
-		{name: "long-label", expected: "a floating IP whose label is too long on one node runs there without the label, and pcs status shows it", run: testLongInterfaceLabel},
+		{name: "long-label",
+			expected: "a floating IP whose label is too long on one node runs there without the label, and pcs status shows it",
+			run:      testLongInterfaceLabel},
 	}
 }
 

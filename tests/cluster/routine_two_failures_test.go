@@ -49,8 +49,9 @@ func twoFailureCases() []routineCase {
 		routineCase{name: "standby-off-then-power-cut", expected: "the service returns when the node with the power cut has booted", run: testPowerCutWithNodeOff},
 		routineCase{name: "arbitrator-after-crash", expected: "the arbitrator uses the present option files, not those of the server's start", run: testArbitratorAfterCrash},
 		routineCase{
-			name: "node-in-standby", expected: "pcs status shows a missing vote; a running cluster deletes galera-bootstrap and galera-ignore",
-			run: func(t *testing.T, f *fixture) { testArbitratorBehindFirewall(t, f); testLateOverride(t, f) },
+			name:     "node-in-standby",
+			expected: "pcs status shows a missing vote; a running cluster deletes galera-bootstrap and galera-ignore",
+			run:      func(t *testing.T, f *fixture) { testArbitratorBehindFirewall(t, f); testLateOverride(t, f) },
 		},
 	)
 }

@@ -178,5 +178,4 @@ func testFrozenSources(t *testing.T, f *fixture) {
 	f.waitVerdicts(t, others[0], verdict.Critical, "no server answers")
 	f.undoChanges(t, holder)
 	f.waitVerdicts(t, others[0], verdict.OK, "would survive")
-
 }

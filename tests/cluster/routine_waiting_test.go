@@ -27,7 +27,8 @@ func waitingCases() []routineCase {
 	return []routineCase{
 		{name: "waiting-clients-many", expected: "after a power cut, thousands of old clients and the youngest ones get an error", run: testManyWaitingClients},
 		{name: "waiting-clients-fenced", expected: "clients that connect while the holder has no Corosync get an error when it is fenced", run: testClientsOfFencedHolder},
-		{name: "waiting-clients-reader", expected: "an address for reading is taken over and returns; only its clients get an error", run: testWaitingReaders},
+		{name: "waiting-clients-reader", expected: "an address for reading is taken over and returns; only its clients get an error",
+			run: testWaitingReaders},
 		{name: "waiting-clients-ipv6", expected: "young clients of an IPv6 address get an error after a power cut", run: testWaitingIPv6},
 		{name: "waiting-clients-keepalive", expected: "with the documented keepalive, a client that no node resets gets an error", run: testKeepalive},
 	}
