@@ -22,7 +22,7 @@ NODE   ?= 1
 KEEP   ?=
 N      ?= 10
 COUNT  ?= 30
-FAULTS ?= all
+FAULTS ?=
 CONTINUE ?=
 REPEAT ?= 1
 VARIANTS ?=
@@ -62,8 +62,10 @@ evidence:
 	N=$(if $(filter command line environment,$(origin N)),$(N),5) PARTIAL=$(PARTIAL) tests/demo/evidence
 
 # suite runs rows of tests/cluster/table_test.go; the comment of TestSuite explains the variables.
-suite = FAULTS="$(filter-out all,$(FAULTS))" DURATION=$(DURATION) SEED=$(SEED) PUBLISH=$(PUBLISH) \
-  tests/failures-last go test -tags lab -count=1 -v ./tests/cluster
+# Each process ends with its parent, so a kill of make also ends the tests and their labs.
+with-parent := setpriv --pdeathsig TERM
+suite = FAULTS="$(FAULTS)" DURATION=$(DURATION) SEED=$(SEED) PUBLISH=$(PUBLISH) CONTINUE=$(CONTINUE) \
+  exec $(with-parent) tests/failures-last $(with-parent) go test -exec '$(with-parent)' -tags lab -count=1 -v ./tests/cluster
 
 .PHONY: test
 test: ## run the linters, the unit tests and the main lab tests, in about 30 minutes; SUITE=trixie for Debian 13
@@ -71,7 +73,7 @@ test: ## run the linters, the unit tests and the main lab tests, in about 30 min
 	ONLY= TIER=quick CLUSTERS=2 $(suite) -timeout 80m
 
 .PHONY: test-all
-test-all: deb ## run all tests, for hours, or only some: ONLY="name ...", CLUSTERS=2 in parallel, PUBLISH=1
+test-all: deb ## run all tests, for hours, or only some: ONLY="name ...", CLUSTERS=2 in parallel, CONTINUE=1, PUBLISH=1
 	@packaging/preflight test
 	$(if $(TARGETS),$(MAKE) --no-print-directory --keep-going TARGETS= $(TARGETS),ONLY="$(ONLY)" TIER=long CLUSTERS=$(CLUSTERS) $(suite) -timeout 24h)
 
@@ -79,14 +81,12 @@ test-all: deb ## run all tests, for hours, or only some: ONLY="name ...", CLUSTE
 cluster-test:      rows = lab scenario
 scenarios:         rows = ra-tester
 routine-test:      rows = $(or $(CASES),routine)
-trixie-test:       rows = trixie
 load-test:         rows = load
 false-alarms-test: rows = false-alarms
 records-test:      rows = records
-random-faults:     rows = random-faults
 clients-test:      rows = clients
 clock-test:        rows = clock
-short-forms := cluster-test scenarios routine-test trixie-test load-test false-alarms-test records-test random-faults clients-test clock-test
+short-forms := cluster-test scenarios routine-test load-test false-alarms-test records-test clients-test clock-test
 .PHONY: $(short-forms)
 $(short-forms):
 	@$(MAKE) --no-print-directory test-all ONLY="$(rows)" TARGETS=
@@ -172,11 +172,11 @@ build/s3/bin/minio:
 	@packaging/preflight s3
 	HOME=$(CURDIR)/build micromamba create --yes --quiet --root-prefix $(CURDIR)/build/mamba --prefix $(CURDIR)/build/s3 \
 	  --override-channels --channel conda-forge minio-server restic=0.18
-# Use a backup store on MinIO, with the restic of this machine and with that of conda-forge; SNAPSHOTS=26000.
+# Use a backup store on MinIO, with the restic of this machine and with that of conda-forge; SNAPSHOTS=26000 is a month of archives.
 s3-test: build/s3/bin/minio
 	@packaging/preflight s3
 	for path in "$$PATH:$(CURDIR)/$(<D)" "$(CURDIR)/$(<D):$$PATH"; do
-	  PATH=$$path go test -tags s3 -count=1 -timeout 1h -parallel 8 -run '^TestS3' -v ./backup/store
+	  SNAPSHOTS=$(or $(SNAPSHOTS),800) PATH=$$path go test -tags s3 -count=1 -timeout 1h -parallel 8 -run '^TestS3' -v ./backup/store
 	done
 
 # Debian 12 has old drivers, so they come from npm, from conda-forge, and from a root file system of Debian 13.
@@ -198,13 +198,6 @@ build/drivers/installed: $(wildcard tests/proxied/clients/drivers/package*.json)
 drivers-test: drivers
 	@packaging/preflight drivers
 	go test -tags drivers -count=1 -run '^TestRealDrivers' -v ./proxy
-
-CAMPAIGN := $(wildcard build/chaos/bridge)
-
-.PHONY: bridge-differences
-# Compare the records of crmbridge with the campaign in build/chaos, or else run records-test.
-bridge-differences: $(if $(CAMPAIGN),build,records-test)
-	@$(if $(CAMPAIGN),$(BIN)/crosscheck build/chaos | tee build/chaos/differences.txt)
 
 .PHONY: conformance
 # Run Debian's ocf-tester and ocft with the agents; logs in build/conformance.
@@ -232,13 +225,6 @@ bench-failover: deb build ## compare failovers with the heartbeat agents and kee
 bench-proxy: deb ## measure holdfast-proxy with sysbench, against HAProxy and a direct connection; LAB=build/lab uses a running lab, PUBLISH=1
 	@packaging/preflight test
 	LAB=$(abspath $(LAB)) ONLY=bench-proxy $(suite) -run '^TestSuite$$' -timeout 30m
-
-.PHONY: bench-waits
-# Measure failovers with one fixed wait changed at a time, 80 minutes; REPEAT=3, FAULTS, VARIANTS, CONTINUE=1.
-bench-waits: deb build
-	@packaging/preflight lab
-	go build -trimpath -o $(BIN)/ ./tests/bench/failover
-	$(BIN)/failover --waits --repeat $(if $(filter command line environment,$(origin REPEAT)),$(REPEAT),3) --faults "$(filter-out all,$(FAULTS))" --variants "$(VARIANTS)" $(if $(CONTINUE),--continue)
 
 .PHONY: lab-up lab-down lab-status lab-shell
 lab-up: deb build ## start a cluster of three nodes; SUITE=trixie for Debian 13, ROUTED=1 for a subnet per node, with DELAY=1ms

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"holdfast/cluster/status"
 	"holdfast/internal/rules/verdict"
@@ -17,10 +18,17 @@ import (
 // allNodesCases run holdfast-cluster on one node for the whole cluster.
 func allNodesCases() []routineCase {
 	return []routineCase{
-		{name: "cluster-status", expected: "status says from any node whether clients can commit, and check knows the database and the other nodes", run: testClusterStatus},
+		{name: "cluster-status",
+			expected: "status says from any node whether clients can commit, and check knows the database and the other nodes",
+			run: inTurn(
+				step{"frozen sources", testFrozenSources},
+				step{"status and check", testClusterStatus},
+			)},
 		{name: "restart-all", expected: "restart --all goes on without its terminal, notices a deleted file, waits for a backup, and can be aborted", run: testRestartAll},
 		{name: "upgrade-all", expected: "upgrade --all reboots a node, and goes on after a failure", run: testUpgradeAll},
-		{name: "encrypt-and-rekey-all", expected: "encrypt --all and rekey --all finish, and no secret is in the CIB", run: testEncryptAndRekeyAll},
+		{name: "encrypt-and-rekey-all",
+			expected: "rows are readable before encrypt --all; it and rekey --all finish, and no secret is in the CIB",
+			run:      testEncryptAndRekeyAll},
 		{name: "old-and-new-program", expected: "a node with the released program takes its turn in upgrade --all, which refuses while its service is down", run: testOldAndNewProgram},
 	}
 }
@@ -91,6 +99,7 @@ func testClusterStatus(t *testing.T, f *fixture) {
 	f.run(t, others[1], "pcs", "cluster", "start")
 	f.run(t, node, "pcs", "node", "unstandby", others[1])
 	f.waitClusterStatus(t, node, verdict.OK, "would survive")
+	f.undoAllChanges(t)
 }
 
 // checkDatabaseFindings causes several problems at once. check on node must find each, but only while it exists.
@@ -160,7 +169,9 @@ func testRestartAll(t *testing.T, f *fixture) {
 	f.runAction(t, holder, false, "restart", "--all")
 
 	f.undoAllChanges(t) // it deletes the option file
+	begin := time.Now()
 	f.runAction(t, holder, true, "restart", "--all")
+	f.checkVotesDuringRestart(t, begin)
 	checkBackLog(false)
 	f.waitNoChange(t, holder)
 	f.checkNoFailedActions(t)
@@ -184,6 +195,7 @@ func testUpgradeAll(t *testing.T, f *fixture) {
 	}
 	f.run(t, others[1], "test", "!", "-e", "/run/reboot-required")
 	f.runAction(t, others[1], false, "upgrade", "--all")
+	f.undoAllChanges(t)
 }
 
 // offerOwnPackage offers all nodes a higher version of the package holdfast-cluster.
@@ -200,6 +212,7 @@ func (f *fixture) offerOwnPackage(t *testing.T) {
 func testEncryptAndRekeyAll(t *testing.T, f *fixture) {
 	const newSecret, secret = "/etc/pacemaker/authkey.new", "a secret of the lab with more than 32 bytes"
 	f.disableEncryption(t)
+	f.checkPlainTraffic(t)
 	if err := f.runOnAllNodes(t.Context(), "sh", "-ec", certificatesGuide(t)[0].commands); err != nil {
 		t.Fatal(err)
 	}

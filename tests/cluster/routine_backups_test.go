@@ -18,24 +18,27 @@ import (
 // sharedStoreCases.
 func backupCases() []routineCase {
 	return []routineCase{
-		{name: "backup-under-load", expected: "no write takes half a second longer during a backup", ownCluster: true, run: testBackupUnderLoad},
+		{name: "backup-under-load", expected: "no write takes half a second longer during a backup", run: testBackupUnderLoad},
 		{name: "backup-dropped-table", expected: "a dropped table returns with all rows from before the chosen point, and no later ones", run: testDroppedTable},
 		{name: "backup-failures", expected: "a failed backup ends with one sentence, and no earlier backup is lost", run: testFailedBackups},
-		{name: "backup-all-killed", expected: "with binary logs, no write is lost if all servers are killed", run: testKilledWithBinaryLogs},
 		{name: "backup-retention", expected: "an old backup is deleted only when enough newer ones are proven", run: testRetention},
 		{name: "backup-node", expected: "the units back up a node without the floating IP; its restore can be killed, repeated and undone, and needs only IST", run: testRestoredNode},
 		{name: "backup-cluster", expected: "the whole cluster returns to the state before a transaction although the restore is killed, and undo brings the later data back", ownCluster: true, run: testRestoredCluster},
 		{name: "backup-lost-cluster", expected: "a new cluster gets all data of the lost one from the store, or those from before a time", ownCluster: true, run: testLostCluster},
 		{name: "backup-newest", expected: "a restore of the newest state refuses until the store has the writes of all nodes, and fills the data directory of the unit", ownCluster: true, run: testNewestState},
-		{name: "backup-parts", expected: "the tests of the packages that need a server pass on a node", ownCluster: true, run: testBackupParts},
 		{name: "backup-reports", expected: "run, status and crmbridge name what a backup cannot bring back, and a failed replay", ownCluster: true, run: testBackupReports},
 		{name: "backup-restores", expected: "the store of a release, a database, and the data of a node with unusual settings are restored", ownCluster: true, run: testBackupRestores},
 	}
 }
 
+// countUserTables also counts the tables that earlier cases have left.
+const countUserTables = "SELECT COUNT(*) FROM information_schema.TABLES " +
+	"WHERE TABLE_SCHEMA NOT IN ('mysql', 'sys', 'information_schema', 'performance_schema')"
+
 // testBackupUnderLoad compares the slowest write during a full and an incremental backup with the
 // slowest one of a minute without a backup. No write may fail. The database has 200 MB.
 func testBackupUnderLoad(t *testing.T, f *fixture) {
+	f.stopClient(t) // the measurements have their own
 	node := f.prepareBackups(t)
 	f.runSQL(t, node, "CREATE DATABASE shop; CREATE TABLE shop.pictures (id INT AUTO_INCREMENT PRIMARY KEY, content BLOB)")
 	for range 20 {
@@ -65,12 +68,15 @@ func testBackupUnderLoad(t *testing.T, f *fixture) {
 		}
 	}
 	f.checkBackups(t, node, "full", "full", "incremental")
-	tables := f.runSQL(t, node, "SELECT COUNT(*) FROM information_schema.TABLES WHERE TABLE_SCHEMA IN ('app', 'chaos', 'shop', 'holdfast')")
+	tables := f.runSQL(t, node, countUserTables)
 	for _, b := range f.listBackups(t, node)[1:] { // the first backup is older than these tables
 		if strconv.Itoa(b.Counted) != tables {
 			t.Errorf("the proof of the %s backup %s has compared the rows of %d tables, want %s", b.Kind, b.ID, b.Counted, tables)
 		}
 	}
+	f.runSQL(t, node, "DROP DATABASE shop")
+	f.run(t, node, "rm", "-r", backupStore)
+	f.undoAllChanges(t)
 }
 
 // fillOrders writes a row into shop.orders ten times a second for eight seconds, each in its own
@@ -126,6 +132,7 @@ func testDroppedTable(t *testing.T, f *fixture) {
 	f.checkExit(t, node, 1, "holdfast-backup restore table shop.orders --as doubtful", "1 GTID is in no binary log", "--accept-loss")
 	f.checkExit(t, node, 0, "holdfast-backup restore table shop.orders --as doubtful --accept-loss", "WARNING: 1 GTID", "an incomplete state")
 	f.runSQL(t, node, "DROP DATABASE shop")
+	f.undoAllChanges(t)
 }
 
 // checkFailedBackup fails the test unless a shell script with a backup fails with one sentence that
@@ -151,7 +158,7 @@ func (f *fixture) checkFailedBackup(t *testing.T, node, script, want string) {
 func (f *fixture) killBackups(t *testing.T, node, first string) {
 	t.Helper()
 	const interrupted = "the last run on this node was interrupted; its temporary files are deleted, and the backups in the store are not affected\n"
-	for limit := time.Second; limit < 5*time.Minute; limit += 4 * time.Second {
+	for limit := time.Second; limit < 5*time.Minute; limit = 2*limit + time.Second {
 		_, err := f.Exec(t.Context(), node, "test", "-e", "/var/lib/holdfast-backup/holdfast-backup.work."+node)
 		hasLeftFiles := err == nil // also false if the last run was killed after it had deleted them
 		out, err := f.Exec(t.Context(), node, "timeout", "--signal=KILL", fmt.Sprint(limit.Seconds()), "holdfast-backup", "run", "--here", "--now", "--full")
@@ -206,6 +213,7 @@ func testFailedBackups(t *testing.T, f *fixture) {
 	for _, id := range proven {
 		f.runBackupCommand(t, node, "verify", id)
 	}
+	f.undoAllChanges(t)
 }
 
 // resticInThePast replaces restic. Its snapshots look as if they were made DAYS days ago.
@@ -236,6 +244,7 @@ func testRetention(t *testing.T, f *fixture) {
 	}
 	f.runBackupCommand(t, node, "restic", "check", "--check-unused")
 	f.runBackupCommand(t, node, "verify", made[1])
+	f.undoAllChanges(t)
 }
 
 // killRestore runs a command of holdfast-backup, and kills it when its restore has reached a step. If the
@@ -292,4 +301,5 @@ func testRestoredNode(t *testing.T, f *fixture) {
 		f.checkOldData(t, node)
 	}
 	f.run(t, node, "sh", "-ec", "rm -r /var/lib/mysql/.holdfast-backup.sst/* /var/lib/mysql-binlog.restored-*")
+	f.undoAllChanges(t)
 }

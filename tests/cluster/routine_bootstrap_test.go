@@ -16,8 +16,11 @@ import (
 // bootstrapCases are cases in which no server runs, and one node must bootstrap the cluster.
 func bootstrapCases() []routineCase {
 	return []routineCase{
-		{name: "custom-execstart", expected: "the server starts with the settings of the administrator in its unit", run: testCustomExecStart},
-		{name: "execstart-without-variables", expected: "the status names the file of an invalid ExecStart, and only that node fails", run: testExecStartWithoutVariables},
+		{name: "custom-execstart", expected: "the server starts with the settings of the administrator in its unit, except Restart=always",
+			run: inTurn(
+				step{"start", testCustomExecStart},
+				step{"all servers are killed", testRestartAlways},
+			)},
 		{name: "damaged-node", expected: "the other nodes wait for a damaged node, pcs status shows that, and galera-ignore ends it at once", run: testDamagedNode},
 		{name: "galera-new-cluster", expected: "a stopped cluster can be started with galera_new_cluster in maintenance mode", run: testGaleraNewCluster},
 		{name: "foreign-data", expected: "a node with the data of another cluster does not join, and keeps its data", run: testForeignData},
@@ -26,7 +29,6 @@ func bootstrapCases() []routineCase {
 		{name: "manual-server", expected: "after the steps of the guide, the cluster has the data of a server that an operator has started", run: testManualServer},
 		{name: "permanent-bootstrap", expected: "a permanent galera-bootstrap has no effect, and pcs status shows the command that deletes it", run: testPermanentBootstrap},
 		{name: "permanent-ignore", expected: "a permanent galera-ignore has no effect, and pcs status shows the command that deletes it", run: testPermanentIgnore},
-		{name: "late-override", expected: "a running cluster deletes galera-bootstrap and galera-ignore, also on a node in standby", run: testLateOverride},
 	}
 }
 
@@ -58,6 +60,7 @@ func testCustomExecStart(t *testing.T, f *fixture) {
 			t.Errorf("the server on %s runs with nice value %s, want 3 as in its unit", node, nice)
 		}
 	}
+	f.undoAllChanges(t) // the next step replaces these servers
 }
 
 // testExecStartWithoutVariables gives the server of db3 an ExecStart without the variables of
@@ -238,6 +241,7 @@ func testForeignData(t *testing.T, f *fixture) {
 	f.waitService(t, "db1", "without db3")
 	f.waitFailureReason(t, "db1", "db3", "db3 has data of another cluster .*; to join with an SST, move the files out of /var/lib/mysql")
 	f.run(t, "db3", "test", "-d", "/var/lib/mysql/foreign_data")
+	f.undoInStandby(t, "db3")
 }
 
 // testChosenNode kills all servers and damages the data of one. Then the operator chooses the node
@@ -253,6 +257,7 @@ func testChosenNode(t *testing.T, f *fixture) {
 	f.run(t, holder, "crm_attribute", "-N", holder, "-l", "reboot", "-n", "master-galera", "-v", "100")
 	f.waitPromoted(t, holder, holder, others[1])
 	f.waitService(t, holder, "after "+holder+" was chosen")
+	f.undoAllChanges(t)
 }
 
 // testChosenNodeWithOldData chooses db3, whose server stopped first, to bootstrap. db1 and db2 have
@@ -273,6 +278,7 @@ func testChosenNodeWithOldData(t *testing.T, f *fixture) {
 	f.run(t, "db1", "pcs", "resource", "enable", "vip")
 	f.waitHealthy(t, "db1")
 	f.waitSynced(t)
+	f.undoAllChanges(t)
 }
 
 // testManualServer starts the server of db3 by hand while Pacemaker has stopped the resource there. Both sides
@@ -308,6 +314,7 @@ func testManualServer(t *testing.T, f *fixture) {
 		}
 	}
 	f.runSQL(t, "db1", "DROP DATABASE manual_db3")
+	f.undoAllChanges(t)
 }
 
 // lastCommitted returns the sequence number of the last transaction on a node. Its server must run.

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"holdfast/internal/rules/verdict"
 	"holdfast/tests/lab"
 )
 
@@ -73,6 +74,7 @@ func testMoveFromFullServer(t *testing.T, f *fixture) {
 		t.Errorf("the counter is %s: a statement of the old node overwrote the acknowledged value 2", got)
 	}
 	f.checkNoFailedActions(t)
+	f.undoAllChanges(t)
 }
 
 // loseHolder stops the Corosync of the holder while no node can be fenced, and waits until Pacemaker has started the floating
@@ -124,11 +126,15 @@ func (f *fixture) fenceLostHolder(t *testing.T, holder, next string) {
 	if got := f.waitCalm(t, vip); got != next {
 		t.Errorf("the address is on %s, want %s", got, next)
 	}
+	f.undoChanges(t, holder)
 }
 
 func testUnfencedHolder(t *testing.T, f *fixture) {
 	f.waitSuccessor(t, vip)
 	holder, next := f.loseHolder(t)
+	f.waitVerdicts(t, holder, verdict.Unknown, "Corosync does not answer")
+	f.waitVerdicts(t, next, verdict.Warning,
+		"on "+holder+", but the cluster may not survive the loss of another node: the fencing of "+holder+" has failed")
 	if out, _ := f.Exec(t.Context(), next, "sh", "-c", "holdfast-cluster status; true"); !strings.Contains(out, "pcs stonith confirm "+holder) {
 		t.Errorf("status does not name the remedy:\n%s", out)
 	}
@@ -137,6 +143,7 @@ func testUnfencedHolder(t *testing.T, f *fixture) {
 	f.checkOnlyHolder(t, next)
 	f.waitService(t, next, "after the lost holder was locked")
 	f.fenceLostHolder(t, holder, next)
+	f.waitVerdicts(t, holder, verdict.OK, "on "+next)
 }
 
 func testLostHolderWithoutSuccessor(t *testing.T, f *fixture) {

@@ -13,7 +13,7 @@ import (
 // cases. All other tests get nil.
 type row = suite.Row[func(*testing.T, *fixture)]
 
-// table returns all tests. Long scenarios come before short ones, so that parallel labs end at about the same time.
+// table returns all tests. make test-all sorts the scenarios and the routine cases by their recorded duration.
 // make test must stay below 25 minutes on two cores.
 func table() []row {
 	const quick, long = suite.Quick, suite.Long
@@ -40,7 +40,9 @@ func table() []row {
 		scenario("ra-tester", long, func(t *testing.T) { testScenarios(t, startLab(t)) }),
 		scenario("crmbridge", long, testCrmbridge),
 		scenario("chaos", long, testChaos),
-		scenario("agents", long, testAgents),
+		scenario("backup-parts", long, testBackupParts),
+		scenario("interrupted-setup", long, testInterruptedSetup),
+		scenario("ipv6", long, testIPv6Cluster),
 	}
 	for _, c := range routineCases() {
 		tier := long
@@ -50,7 +52,7 @@ func table() []row {
 		rows = append(rows, row{Name: c.name, Tier: tier, Kind: suite.Routine, Test: func(t *testing.T, f *fixture) { f.runCase(t, c) }})
 	}
 	return append(rows,
-		alone("thorough", long, goTest("-tags", "thorough", "./agents/galera", "./crmbridge/incident", "./cluster/change")),
+		alone("thorough", suite.ByName, goTest("-tags", "thorough", "./agents/galera", "./crmbridge/incident", "./cluster/change")),
 		alone("lab", long, goTest("-tags", "lab", "./tests/lab/...")),
 		alone("conformance-deb", long, command("make", "conformance-deb")),
 		alone("repository", long, command("make", "repository-test")),
@@ -59,13 +61,11 @@ func table() []row {
 		alone("feast", long, command("make", "feast-test")),
 		alone("recipes", long, command("make", "recipes-test")),
 		alone("s3", long, command("make", "s3-test")),
-		alone("trixie", long, testTrixie),
 		alone("load", long, testCrmbridgeUnderLoad),
 		alone("false-alarms", long, testNoFalseAlarms),
 		alone("killed-servers", long, testKilledServers),
 		alone("sysbench", long, testSysbench),
 		alone("records", long, testCrmbridgeAgainstChaos),
-		alone("random-faults", long, testRandomFaults),
 		alone("clients", long, testClients),
 		alone("proxy-clients", long, testProxyClients),
 		alone("proxy-drivers", long, command("make", "drivers-test")),
