@@ -22,8 +22,9 @@ type step struct {
 
 // runSteps runs steps on a new lab. The test ends with the first step that fails, because each step
 // needs a healthy cluster.
-func runSteps(t *testing.T, steps []step) {
-	f := startLab(t)
+func runSteps(t *testing.T, steps []step) { startLab(t).runSteps(t, steps) }
+
+func (f *fixture) runSteps(t *testing.T, steps []step) {
 	for _, s := range steps {
 		result := runTimed(t, s.name, func(t *testing.T) { defer f.logComponents(t); s.run(t, f) })
 		results.AddStep(path.Base(t.Name()), result)
