@@ -30,7 +30,8 @@ VARIANTS ?=
 PUBLISH ?=
 ONLY   ?=
 CASES  ?=
-CLUSTERS ?= 1
+# One busy lab needs two cores. With less, its servers exclude each other.
+CLUSTERS ?= $(shell [ "$$(nproc)" -ge 4 ] && echo 2 || echo 1)
 DURATION ?=
 SEED   ?=
 PARTIAL ?=
@@ -70,7 +71,7 @@ suite = FAULTS="$(FAULTS)" DURATION=$(DURATION) SEED=$(SEED) PUBLISH=$(PUBLISH) 
 .PHONY: test
 test: ## run the linters, the unit tests and the main lab tests, in about 30 minutes; SUITE=trixie for Debian 13
 	@packaging/preflight test
-	ONLY= TIER=quick CLUSTERS=2 $(suite) -timeout 80m
+	ONLY= TIER=quick CLUSTERS=$(CLUSTERS) $(suite) -timeout 80m
 
 .PHONY: test-all
 test-all: deb ## run all tests, for hours, or only some: ONLY="name ...", CLUSTERS=2 in parallel, CONTINUE=1, PUBLISH=1

@@ -3,7 +3,6 @@
 package cluster
 
 import (
-	"path"
 	"slices"
 	"testing"
 	"time"
@@ -13,16 +12,9 @@ import (
 
 // testPromises has one step for each promise. They share a cluster, because make test has no time for a second one.
 func testPromises(t *testing.T) {
-	var f *fixture
-	upgrade := runTimed(t, "rolling upgrade from the last release", func(step *testing.T) {
-		f = startOldCluster(t, nil)
-		f.checkRollingUpgrade(step)
-		f.stopClient(step)
-	})
-	if results.AddStep(path.Base(t.Name()), upgrade); !upgrade.Passed {
-		t.FailNow()
-	}
+	f := startOldCluster(t, nil)
 	f.runSteps(t, []step{
+		{"rolling upgrade from the last release", testRollingUpgrade},
 		{"one writer in a planned move", func(t *testing.T, f *fixture) {
 			testDrainTimesOut(t, f)
 			f.run(t, "db1", "crm_resource", "--clear", "--resource", "vip")

@@ -84,8 +84,7 @@ func routineCases() []routineCase {
 	return cases
 }
 
-// essentialCases are the names of the cases whose failure would have the worst effects. make test
-// runs them.
+// essentialCases are the names of the cases whose failure would have the worst effects.
 var essentialCases = []string{"root-password", "standby-then-power-cut", "permanent-bootstrap", "unmounted-volume"}
 
 // testEssentialCases runs the cases whose failure would have the worst effects (essentialCases).

@@ -24,15 +24,15 @@ var (
 	summary string
 )
 
-// longSuspectTimeout is SUSPECT_TIMEOUT for clusters that run on this machine at the same time. With the default,
-// the load would exclude a server now and then, and so move the floating IP.
+// longSuspectTimeout is SUSPECT_TIMEOUT for scenarios, and for clusters that run on this machine at the same time. With the
+// default, the load would exclude a server now and then, and so move the floating IP.
 const longSuspectTimeout = "1500"
 
 // TestSuite runs rows of the table. Environment variables:
 //
 //   - ONLY has the names of the tests to run. Without it, TIER=long runs those of make test-all, and otherwise
 //     those of make test, which end with the first batch that fails.
-//   - CLUSTERS is the number of clusters that run routine cases in parallel.
+//   - CLUSTERS is the number of labs that run scenarios or routine cases in parallel.
 //   - LAB is the state directory of a running lab for the routine cases, or of a routed one for routed and routed-faults.
 //   - STATE_TIMEOUT is the time for a routine case to reach a state, for example 30s to test an agent that is
 //     known to fail.
@@ -58,7 +58,7 @@ func TestSuite(t *testing.T) {
 	}
 	begin := time.Now()
 	defer func() { summary = results.Summary(suite.Names(rows), time.Since(begin)) }()
-	parallel := map[suite.Kind]int{suite.Scenario: 2, suite.Routine: clusterCount(t)}
+	parallel := map[suite.Kind]int{suite.Scenario: clusterCount(t), suite.Routine: clusterCount(t)}
 	if os.Getenv("LAB") != "" { // that lab has its own timeouts, and serves one test at a time
 		parallel = nil
 	}
@@ -85,7 +85,7 @@ func clusterCount(t *testing.T) int {
 
 // runBatch runs rows on a number of labs at the same time.
 func runBatch(t *testing.T, rows []row, parallel int, log recorder) {
-	if parallel > 1 {
+	if parallel > 1 || os.Getenv("LAB") == "" && slices.ContainsFunc(rows, func(r row) bool { return r.Kind == suite.Scenario }) {
 		t.Setenv("SUSPECT_TIMEOUT", cmp.Or(os.Getenv("SUSPECT_TIMEOUT"), longSuspectTimeout))
 	}
 	queue := make(chan row, len(rows))

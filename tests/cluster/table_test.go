@@ -22,10 +22,9 @@ func table() []row {
 		alone("unit-tests", quick, command("tests/check", "unit-tests")),
 		alone("packages", quick, command("packaging/build-deb")),
 
-		scenario("failover", quick, testFailover),
-		// It needs no copy of the new cluster, so it runs while the first test creates that cluster.
+		scenario("promises", quick, testPromises),
 		scenario("other-release", quick, testOtherRelease),
-		scenario("backup-restore", quick, testBackupAndRestore),
+		scenario("failover", long, testFailover),
 		scenario("mixed-faults", long, testMixedFaults),
 		scenario("migrate-absent-keys", long, testMigrateAbsentKeys),
 		scenario("migrate-old-values", long, testMigrateOldValues),
@@ -45,11 +44,7 @@ func table() []row {
 		scenario("ipv6", long, testIPv6Cluster),
 	}
 	for _, c := range routineCases() {
-		tier := long
-		if slices.Contains(essentialCases, c.name) {
-			tier = quick
-		}
-		rows = append(rows, row{Name: c.name, Tier: tier, Kind: suite.Routine, Test: func(t *testing.T, f *fixture) { f.runCase(t, c) }})
+		rows = append(rows, row{Name: c.name, Tier: long, Kind: suite.Routine, Test: func(t *testing.T, f *fixture) { f.runCase(t, c) }})
 	}
 	return append(rows,
 		alone("thorough", suite.ByName, goTest("-tags", "thorough", "./agents/galera", "./crmbridge/incident", "./cluster/change")),
@@ -91,7 +86,7 @@ func scenario(name string, tier suite.Tier, test func(*testing.T)) row {
 	return r
 }
 
-// TestTableNames checks that each name in ONLY has one meaning, and that make test finds its routine cases.
+// TestTableNames checks that each name in ONLY has one meaning, and that the essential cases exist.
 func TestTableNames(t *testing.T) {
 	names := append(suite.Names(table()), string(suite.Alone), string(suite.Scenario), string(suite.Routine))
 	for i, name := range names {
