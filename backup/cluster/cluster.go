@@ -41,7 +41,7 @@ func Connect(ctx context.Context, r program.Runner) (Cluster, error) {
 func (c Cluster) readCIB(ctx context.Context) (cib.State, error) {
 	ctx, cancel := context.WithTimeout(ctx, pacemakerTime)
 	defer cancel()
-	out, err := c.Run(ctx, program.Program{Command: []string{"cibadmin", "--query"}})
+	out, err := c.Run(ctx, program.Program{Command: pacemaker.QueryCIB()})
 	if err != nil {
 		return cib.State{}, fmt.Errorf("read the configuration of Pacemaker: %w", err)
 	}

@@ -30,9 +30,9 @@ func (c Cluster) Stop(ctx context.Context, kind datadir.Kind) error {
 	if err != nil {
 		return err
 	}
-	command := []string{"crm_attribute", "--node", c.Node, "--name", "standby", "--update", "on"}
+	command := pacemaker.SetAttribute(c.Node, "standby", "on")
 	if kind == datadir.WholeCluster {
-		command = []string{"crm_resource", "--resource", name, "--meta", "--set-parameter", "target-role", "--parameter-value", "Stopped"}
+		command = pacemaker.SetMetaAttribute(name, "target-role", "Stopped")
 	}
 	if _, err := c.Run(ctx, program.Program{Command: command}); err != nil {
 		return fmt.Errorf("stop the server: %w", err)
@@ -81,10 +81,10 @@ func (c Cluster) Enable(ctx context.Context, kind datadir.Kind) error {
 	if err != nil {
 		return err
 	}
-	command := []string{"crm_attribute", "--node", c.Node, "--name", "standby", "--delete"}
+	command := pacemaker.DeleteAttribute(c.Node, "standby")
 	if kind == datadir.WholeCluster {
 		// Pacemaker 3 returns an error if a parameter to delete does not exist.
-		command = []string{"crm_resource", "--resource", name, "--meta", "--set-parameter", "target-role", "--parameter-value", "Started"}
+		command = pacemaker.SetMetaAttribute(name, "target-role", "Started")
 	}
 	if _, err := c.Run(ctx, program.Program{Command: command}); err != nil {
 		return fmt.Errorf("request the start of the server from Pacemaker: %w", err)

@@ -9,6 +9,7 @@ import (
 	"holdfast/cluster/plan"
 	"holdfast/cluster/state"
 	"holdfast/cluster/step"
+	"holdfast/internal/system/pacemaker"
 )
 
 // A secret of a fence device reaches another node only in a sealed proposal (distribute.go). Each node copies the secrets from
@@ -36,7 +37,7 @@ func (t Task) WriteFenceSecrets(targets []string) step.Plan {
 			return step.Sequence(
 				step.Quiet("install", "--directory", "--mode=0700", path.Dir(d.Files[0].Name)), step.Sequence(writes...),
 				step.If(d.HasCachedSecret && isReplaced && o.SavedCIB().Has(id),
-					step.Quiet("crm_resource", "--resource", id, "--meta", "--set-parameter", "holdfast-secrets", "--parameter-value", t.Node+"-"+timestamp(o))))
+					step.Quiet(pacemaker.SetMetaAttribute(id, "holdfast-secrets", t.Node+"-"+timestamp(o))...)))
 		}))
 	})
 }

@@ -11,6 +11,7 @@ import (
 	"holdfast/cluster/plan"
 	"holdfast/cluster/state"
 	"holdfast/cluster/step"
+	"holdfast/internal/system/pacemaker"
 )
 
 // nodeChange adds, replaces or removes a node. The operator runs the action on every node. One of the members changes
@@ -225,7 +226,7 @@ func (n nodeChange) addMember(addresses []string) step.Plan {
 // isKnown reports whether Pacemaker has the node. A lost machine stays in the CIB, and a node that has removed itself
 // stays in the list of crm_node.
 func (n nodeChange) isKnown(o *state.Observation, c state.Cluster) bool {
-	return c.HasNode(n.subject) || slices.Contains(state.Submatches(`^\d+ (\S+)`, o.Output("crm_node", "--list").Stdout), n.subject)
+	return c.HasNode(n.subject) || slices.Contains(pacemaker.ParseNodes(o.Output(pacemaker.ListNodes()...).Stdout), n.subject)
 }
 
 // deleteNode removes the node from the cluster. --skip-offline and --force allow this for a lost machine. It is safe,
@@ -239,9 +240,7 @@ func (n nodeChange) deleteNode() step.Plan {
 		}
 		return n.decide(func(o *state.Observation, c state.Cluster) step.Plan { return step.If(n.isKnown(o, c), p) })
 	}
-	// Pacemaker 2.1.5 loses the request if crm_node closes the connection before the controller has read it. With the
-	// lowest priority, crm_node is nearly always slower, also on a busy machine.
-	forget := step.Sequence(step.Change("", "chrt", "--idle", "0", "crm_node", "--force", "--remove", name), ifKnown(step.Wait(name+" is still in Pacemaker's list of nodes")))
+	forget := step.Sequence(step.Change("", pacemaker.RemoveNode(name)...), ifKnown(step.Wait(name+" is still in Pacemaker's list of nodes")))
 	return step.Sequence(
 		step.Decide(func(o *state.Observation) step.Plan {
 			if o.Corosync().HasMember(name) {

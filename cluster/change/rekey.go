@@ -10,6 +10,7 @@ import (
 	"holdfast/cluster/step"
 	"holdfast/internal/rules/certificate"
 	"holdfast/internal/rules/nodestate"
+	"holdfast/internal/system/pacemaker"
 )
 
 // RekeyWarning returns what the operator must know before rekey, or "".
@@ -43,7 +44,7 @@ func (t Task) Rekey() step.Plan {
 				step.If(hasSecret || o.Exists(state.AuthoritiesFile), t.useNewAuthority()),
 				t.updateCertificate("the certificate file has only the new authority"),
 				t.roll(hasOldAuthorities, nil),
-				step.Quiet("crm_attribute", "--node", t.Node, "--name", nodestate.NewAuthority, "--delete"),
+				step.Quiet(pacemaker.DeleteAttribute(t.Node, nodestate.NewAuthority)...),
 				t.unlessDry(step.Sayf("the server of %s rejects certificates of the old secret", t.Node)))
 		}))
 }

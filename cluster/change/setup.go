@@ -3,7 +3,6 @@ package change
 import (
 	"cmp"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -12,6 +11,7 @@ import (
 	"holdfast/cluster/plan"
 	"holdfast/cluster/state"
 	"holdfast/cluster/step"
+	"holdfast/internal/system/pacemaker"
 )
 
 // Setup creates and configures the cluster, from one node.
@@ -258,10 +258,10 @@ func (t Task) push(edits []plan.Edit) step.Plan {
 // refuseRestarts ends the action if a configuration restarts servers. For a server that an older agent has started,
 // Pacemaker assumes that changed parameters need a restart.
 func refuseRestarts(o *state.Observation, file string) step.Plan {
-	switch transition := o.Output("crm_simulate", "--simulate", "--xml-file", file, "--output-as=xml").Stdout; {
-	case !strings.Contains(transition, "<cluster_status"):
-		return step.Failf("crm_simulate failed, so it is unknown which resources the new configuration would restart; nothing was changed")
-	case regexp.MustCompile(`<rsc_action action="restart" resource="galera[:"]`).MatchString(transition):
+	switch hasRestart, err := pacemaker.HasRestart(o.Output(pacemaker.SimulateFile(file)...).Stdout, state.Galera); {
+	case err != nil:
+		return step.Failf("%v, so it is unknown which resources the new configuration would restart; nothing was changed", err)
+	case hasRestart:
 		return step.Failf("this change would restart the servers of all nodes at the same time, because older packages started them; first restart one server after another with: pcs node standby NODE, pcs node unstandby NODE")
 	}
 	return nil

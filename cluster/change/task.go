@@ -14,6 +14,7 @@ import (
 	"holdfast/cluster/config"
 	"holdfast/cluster/state"
 	"holdfast/cluster/step"
+	"holdfast/internal/system/pacemaker"
 )
 
 // Task is one run of an action on one node.
@@ -110,7 +111,7 @@ func (t Task) awaitReady(limit time.Duration, nodes []string) step.Plan {
 		if reason := c.NotRunning(t.Settings, nodes); reason != "" {
 			return reason
 		}
-		if !o.Output("crm_resource", "--wait", "--timeout=5s").OK() {
+		if !o.Output(pacemaker.AwaitIdle()...).OK() {
 			return "Pacemaker has not finished its actions"
 		}
 		// These actions may have changed the state.
@@ -154,14 +155,14 @@ func (t Task) requireMember() step.Plan {
 }
 
 func setAttribute(node, name, value string) step.Plan {
-	return step.Quiet("crm_attribute", "--node", node, "--name", name, "--update", value)
+	return step.Quiet(pacemaker.SetAttribute(node, name, value)...)
 }
 
 // deleteAttributes deletes those of the attributes that a node has.
 func deleteAttributes(c state.CIB, node string, names ...string) step.Plan {
 	var plans []step.Plan
 	for _, name := range names {
-		plans = append(plans, step.If(c.Permanent(node, name) != "", step.Quiet("crm_attribute", "--node", node, "--name", name, "--delete")))
+		plans = append(plans, step.If(c.Permanent(node, name) != "", step.Quiet(pacemaker.DeleteAttribute(node, name)...)))
 	}
 	return step.Sequence(plans...)
 }

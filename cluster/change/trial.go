@@ -10,6 +10,7 @@ import (
 	"holdfast/cluster/state"
 	"holdfast/cluster/step"
 	"holdfast/internal/rules/nodestate"
+	"holdfast/internal/system/pacemaker"
 )
 
 // Option files that need a restart are written only while their node has the turn. So the other servers keep files with which
@@ -100,7 +101,7 @@ func (t Task) rollBack(trial state.Trial) step.Plan {
 	// new files, so the failures are deleted again at the end.
 	forgetFailures := t.decide(func(_ *state.Observation, c state.Cluster) step.Plan {
 		return step.If(c.LastFailure(state.Galera, t.Node) != "",
-			step.Try("crm_resource", "--cleanup", "--resource", state.Galera, "--node", t.Node))
+			step.Try(pacemaker.CleanUp(state.Galera, t.Node)...))
 	})
 	ready := t.awaitReady(t.promoteLimit(), []string{t.Node})
 	return step.Sequence(

@@ -87,10 +87,9 @@ func whyNoRestart() string {
 }
 
 // restart lets the server end in order. The agent first moves the floating IPs away, and starts the server again.
-// The tool bans the node until then, and the lifetime ends that ban if the tool is killed.
 func restart(ctx context.Context, node string) error {
-	_, err := program.Tool("crm_resource", "--restart", "--resource", state.GaleraClone, "--node", node,
-		"--lifetime", "PT2M", "--timeout", "24h").Run(ctx)
+	command := pacemaker.Restart(state.GaleraClone, node)
+	_, err := program.Tool(command[0], command[1:]...).Run(ctx)
 	return err
 }
 

@@ -55,10 +55,8 @@ func (o *Observation) Cluster() (Cluster, error) {
 	r := once(o, "cluster", func() result {
 		var query, monitor Result
 		Together(
-			func() { query = o.Run(Command{Args: []string{"cibadmin", "--query"}, Timeout: pacemakerTimeout}) },
-			func() {
-				monitor = o.Run(Command{Args: []string{"crm_mon", "--one-shot", "--output-as=xml"}, Timeout: pacemakerTimeout})
-			})
+			func() { query = o.Run(Command{Args: pacemaker.QueryCIB(), Timeout: pacemakerTimeout}) },
+			func() { monitor = o.Run(Command{Args: pacemaker.QueryStatus(), Timeout: pacemakerTimeout}) })
 		cib, cibErr := ParseCIB(query.Stdout)
 		status, statusErr := pacemaker.ParseStatus([]byte(monitor.Stdout))
 		if !query.OK() || !monitor.OK() || cibErr != nil || statusErr != nil {

@@ -1,5 +1,5 @@
-// Package pacemaker connects an agent to Pacemaker: it reads the status of the cluster and writes node
-// attributes.
+// Package pacemaker connects a program to Pacemaker: it reads the status of the cluster and writes node
+// attributes. No other package builds a command line of Pacemaker's tools, or parses their output.
 //
 // Each run of one of Pacemaker's tools takes at least 6 ms. So [Cluster.Status] reads everything
 // with one run. Node attributes are read from the CIB, and their values are sent to the attribute

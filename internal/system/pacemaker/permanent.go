@@ -101,7 +101,8 @@ func permanentUpdate(s cib.State, changes []Change) (*etree.Element, error) {
 
 // DeletePermanent deletes a permanent attribute of a node.
 func (c *Cluster) DeletePermanent(ctx context.Context, node, name string) error {
-	if _, err := c.run(ctx, "crm_attribute", "--lifetime", "forever", "--node", node, "--name", name, "--delete"); err != nil {
+	command := DeleteAttribute(node, name)
+	if _, err := c.run(ctx, command[0], command[1:]...); err != nil {
 		return fmt.Errorf("delete the permanent attribute %s of %s: %w", name, node, err)
 	}
 	return nil

@@ -97,10 +97,18 @@ func (s *Status) HasFloatingIPForWriting(node string) bool {
 	})
 }
 
-// Status reads the status of the cluster with crm_mon.
+// Status reads the status of the cluster with crm_mon, without the failures and the fencings.
 func (c *Cluster) Status(ctx context.Context) (*Status, error) {
-	out, err := c.run(ctx, "crm_mon", "--one-shot", "--output-as=xml",
-		"--include=none,dc,nodes,resources,attributes,bans")
+	return c.readStatus(ctx, append(QueryStatus(), "--include=none,dc,nodes,resources,attributes,bans"))
+}
+
+// WholeStatus is [Cluster.Status] with the failures and the fencings.
+func (c *Cluster) WholeStatus(ctx context.Context) (*Status, error) {
+	return c.readStatus(ctx, QueryStatus())
+}
+
+func (c *Cluster) readStatus(ctx context.Context, command []string) (*Status, error) {
+	out, err := c.run(ctx, command[0], command[1:]...)
 	if err != nil {
 		return nil, fmt.Errorf("read the status of the cluster: %w", err)
 	}
