@@ -18,39 +18,44 @@ const (
 // Takeover returns the findings about holdfast-takeover.service that need no settings: whether it receives the views of
 // each running server, and whether each floating IP with an early takeover has a successor. After a move or a change
 // of the configuration, the nodes need a second or two to find a successor.
-func Takeover(o *state.Observation) []Finding { return runTakeoverChecks(o, true) }
+func Takeover(o *state.Observation) []Finding { return append(Views(o), Successors(o)...) }
 
 // Views returns those findings of [Takeover] that are about the views.
-func Views(o *state.Observation) []Finding { return runTakeoverChecks(o, false) }
-
-// NoSuccessor is a part of each finding about a missing successor.
-const NoSuccessor = "has no successor for an early takeover"
-
-func runTakeoverChecks(o *state.Observation, needsSuccessors bool) []Finding {
-	cluster, _ := o.Cluster() // after an error, it has no resources
-	c := checker{o: o, cluster: cluster, subject: "takeover"}
-	var servers []string
-	for _, i := range cluster.Instances {
-		if i.Agent == "ocf:holdfast:galera" && i.Promoted && !i.Failed && cluster.Node(i.Node).Online {
-			servers = append(servers, i.Node)
-		}
-	}
+func Views(o *state.Observation) []Finding {
+	c, servers := newTakeoverChecker(o)
 	if len(servers) == 0 {
 		return nil
 	}
-	slices.Sort(servers)
 	for _, node := range servers {
 		if reason := c.whyNoViews(node); reason != "" {
 			c.wrongf("%s does not follow Galera's views, which an early takeover and a safe move of a floating IP need, because %s", node, reason)
 		}
 	}
 	c.otherwise("all nodes with a running server follow Galera's views")
-	for _, ip := range cluster.FloatingIPs() {
-		if needsSuccessors && nodestate.HasEarlyTakeover(cluster.State, ip.ID) {
+	return c.findings
+}
+
+// Successors returns the other findings of [Takeover]. Each problem among them is a missing successor.
+func Successors(o *state.Observation) []Finding {
+	c, servers := newTakeoverChecker(o)
+	for _, ip := range c.cluster.FloatingIPs() {
+		if nodestate.HasEarlyTakeover(c.cluster.State, ip.ID) {
 			c.checkSuccessor(ip, servers)
 		}
 	}
 	return c.findings
+}
+
+// newTakeoverChecker also returns the nodes with a running server.
+func newTakeoverChecker(o *state.Observation) (c *checker, servers []string) {
+	cluster, _ := o.Cluster() // after an error, it has no resources
+	for _, i := range cluster.Instances {
+		if i.Agent == "ocf:holdfast:galera" && i.Promoted && !i.Failed && cluster.Node(i.Node).Online {
+			servers = append(servers, i.Node)
+		}
+	}
+	slices.Sort(servers)
+	return &checker{o: o, cluster: cluster, subject: "takeover"}, servers
 }
 
 func (c *checker) checkTakeover() {
@@ -89,7 +94,7 @@ func (c *checker) whyNoViews(node string) string {
 // nodes with a running server.
 func (c *checker) checkSuccessor(ip cib.Resource, servers []string) {
 	address, holder := c.cluster.ParametersOf(ip.ID)["ip"], c.cluster.Holder(ip.ID)
-	const none = "the floating IP %s " + NoSuccessor + ", because %s"
+	const none = "the floating IP %s has no successor for an early takeover, because %s"
 	switch successor := c.cluster.Successor(ip.ID); {
 	case !slices.Contains(servers, holder) || c.cluster.Wait(ip.ID) != nil: // other findings report these
 	case c.cluster.IsUnmanaged(ip.ID):

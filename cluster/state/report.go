@@ -56,6 +56,7 @@ type Report struct {
 	Server           *Server              `json:"server,omitempty"`
 	ServerError      string               `json:"server_error,omitempty"`
 	IsServerSilent   bool                 `json:"server_silent,omitempty"` // it is down or hangs; a refused login is no proof of that
+	IsServerHanging  bool                 `json:"server_hangs,omitempty"`  // a query would wait for its timeout
 	Addresses        []netip.Addr         `json:"addresses,omitzero"`      // nil from an older release
 	IsTakeoverSilent bool                 `json:"takeover_silent,omitempty"`
 	Versions         map[string]string    `json:"versions,omitempty"`
@@ -191,6 +192,7 @@ func (o *Observation) LinkProblem() string { return strings.TrimSpace(o.Read(ver
 func (r *Report) SetServer(server Server, err error) {
 	if err != nil {
 		r.ServerError, r.IsServerSilent = err.Error(), errors.Is(err, ErrServerDown) || errors.Is(err, ErrSilent)
+		r.IsServerHanging = errors.Is(err, ErrSilent)
 	} else {
 		r.Server, r.Equality = &server, server.Pulse
 	}

@@ -4,7 +4,6 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
-	"time"
 
 	"holdfast/cib"
 	"holdfast/cluster/state"
@@ -14,25 +13,10 @@ import (
 	"holdfast/internal/system/pacemaker"
 )
 
-// Reading has the inputs of a status. The command reads them for each status; the service updates them every second.
-type Reading struct {
-	Now                                 time.Time
-	Node                                string
-	IsPacemakerSilent, IsCorosyncSilent bool
-	CorosyncSilence                     time.Duration
-	LinkProblem                         string // of this node
-	Cluster                             state.Cluster
-	Reports                             map[string]state.Report
-	Problems                            []string
-	ExpectsBackups                      bool
-	// Greet connects to a server. The port is 0 if no server has reported it.
-	Greet func(address string, port int) (state.Greeting, error)
-}
-
 // Status returns the status, without the last incident.
 func (r Reading) Status() Status {
 	f := verdict.Facts{Now: r.Now, Observer: r.Node, IsPacemakerSilent: r.IsPacemakerSilent, IsCorosyncSilent: r.IsCorosyncSilent, CorosyncSilence: r.CorosyncSilence}
-	f.LinkProblem, f.ExpectsBackups = r.LinkProblem, r.ExpectsBackups
+	f.LinkProblem, f.ExpectsBackups = r.linkProblem, r.expectsBackups
 	s := Status{Nodes: []Node{}}
 	if !r.IsPacemakerSilent {
 		r.addFacts(&f)
@@ -54,7 +38,7 @@ func (r Reading) Status() Status {
 func (r Reading) addFacts(f *verdict.Facts) {
 	c, writer := r.Cluster, r.floatingIPForWriting()
 	names := slices.Sorted(slices.Values(c.NodeNames()))
-	f.HasDC, f.IsQuorate, f.IsFencingEnabled, f.Problems = c.HasDC, c.Quorate, c.IsFencingEnabled(), slices.Clone(r.Problems)
+	f.HasDC, f.IsQuorate, f.IsFencingEnabled, f.Problems = c.HasDC, c.Quorate, c.IsFencingEnabled(), slices.Clone(r.problems)
 	f.Problems = append(f.Problems, agentWarnings(c, names)...)
 	f.IsUnmanaged, f.Backup = c.IsUnmanaged(writer) || c.IsUnmanaged(state.Galera), state.NewestBackup(r.Reports, names)
 	f.BackupNode = pacemaker.BackupLock.Holder(c.State)
@@ -107,7 +91,7 @@ func (r Reading) floatingIP(id string, address netip.Addr, isForWriting bool, no
 		a.Port = port.Number
 		greeting, err = r.greetWriterPort(a, nodes)
 	} else {
-		greeting, err = r.Greet(address.String(), r.port(nodes))
+		greeting, err = r.sources.Greet(r, address.String(), r.port(nodes))
 	}
 	if a.IsFull = greeting.Code == state.TooManyConnections; err != nil {
 		a.Refusal = err.Error()

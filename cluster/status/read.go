@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"encoding/json"
 	"slices"
-	"strings"
 	"time"
 
 	"holdfast/cluster/check"
@@ -16,36 +15,51 @@ import (
 
 // Read queries all sources, and waits for slow ones.
 func Read(o *state.Observation) Status {
-	r := Reading{Now: o.Now(), Node: o.Node, LinkProblem: o.LinkProblem(), Greet: func(address string, port int) (state.Greeting, error) {
-		if port == 0 { // the option files take a tenth of a second to read
-			port = o.Port()
-		}
-		return o.Greet(address, port)
-	}}
+	var r Reading
 	var incident *Incident
 	var noIncident string
-	var takeover, settings []string
 	state.Together(
-		func() {
-			var err error
-			r.Cluster, err = o.Cluster()
-			r.IsPacemakerSilent = err != nil
-		},
-		func() { r.IsCorosyncSilent = o.IsCorosyncSilent() },
-		func() { r.Reports = o.Reports(state.Health) },
-		func() { takeover = TakeoverProblems(o, mayLackSuccessor(o)) },
-		func() { settings = settingProblems(o) },
+		func() { r = new(Gatherer).Gather(o, queries{o}) },
 		func() { incident, noIncident = lastIncident(o, 5*time.Second) })
-	r.Problems, r.ExpectsBackups = append(takeover, settings...), config.ExpectsBackups(o.Read(config.File), o.Node)
 	s := r.Status()
 	s.Incident, s.noIncident = incident, noIncident
 	return s
 }
 
+// queries are the [Sources] of the command. They do not need holdfast-cluster.service on this node.
+type queries struct{ *state.Observation }
+
+func (q queries) Peers() (p Peers) {
+	state.Together(
+		func() { p.IsCorosyncSilent = q.IsCorosyncSilent() },
+		func() { p.Reports = q.Reports(state.Health) })
+	return p
+}
+
+func (q queries) Problems() []string {
+	find := check.Takeover
+	if mayLackSuccessor(q.Observation) {
+		find = check.Views
+	}
+	var takeover, settings []string
+	state.Together(
+		func() { takeover = ProblemTexts(find(q.Observation)) },
+		func() { settings = settingProblems(q.Observation) })
+	return append(takeover, settings...)
+}
+
+func (q queries) Greet(_ Reading, address string, port int) (state.Greeting, error) {
+	if port == 0 { // the option files take a tenth of a second to read
+		port = q.Port()
+	}
+	return q.Observation.Greet(address, port)
+}
+
 // Published is the content of [verdict.File].
 type Published struct {
 	Status
-	IsLate bool `json:"late"` // a source does not answer, so [Read] would wait for its timeout
+	IsLate         bool `json:"late"`                   // a source does not answer, so [Read] would wait for its timeout
+	LacksSuccessor bool `json:"no_successor,omitempty"` // a floating IP has had none for some seconds
 }
 
 // ReadPublished returns the status of holdfast-cluster.service, if that has written it after a time, and [Read] is waiting
@@ -59,24 +73,13 @@ func ReadPublished(o *state.Observation, after time.Time) (Status, bool) {
 	return p.Status, true
 }
 
-// TakeoverProblems returns the problems of the early takeover. With mayLackSuccessor, only those of the views.
-func TakeoverProblems(o *state.Observation, mayLackSuccessor bool) []string {
-	find := check.Takeover
-	if mayLackSuccessor {
-		find = check.Views
-	}
-	var problems []string
-	for _, problem := range check.Problems(find(o)) {
-		problems = append(problems, problem.Text)
-	}
-	return problems
-}
-
 // mayLackSuccessor reports whether a missing successor would be new. It is missing for a moment after each move, and only the
 // service knows for how long.
 func mayLackSuccessor(o *state.Observation) bool {
-	v := verdict.Parse([]byte(o.Read(verdict.File)), o.Now())
-	return v.Level != verdict.Unknown && !slices.ContainsFunc(v.Warnings, func(text string) bool { return strings.Contains(text, check.NoSuccessor) })
+	var p Published
+	text := []byte(o.Read(verdict.File))
+	_ = json.Unmarshal(text, &p) // then the verdict is unknown
+	return verdict.Parse(text, o.Now()).Level != verdict.Unknown && !p.LacksSuccessor
 }
 
 // settingProblems compares the cluster with the settings of this node. A cluster that was set up by hand has none.

@@ -105,11 +105,14 @@ func waitsForDB3(m *machine) {
 	m.Holders["vip"], m.More = "db3", `<resources><resource id="vip" role="Started" active="true" managed="true"><node name="db2"/></resource></resources>`
 }
 
-// lacksSuccessor also writes a new verdict of the service, with these warnings.
-func lacksSuccessor(m *machine, warnings string) {
+// lacksSuccessor also writes a new verdict of the service, which may have noticed that.
+func lacksSuccessor(m *machine, isNoticed bool) {
 	delete(m.Nodes["db3"].Attributes, "vip-takeover")
 	m.SetSimulation("vip", "db3")
-	m.Write(verdict.File, `{"time": "`+m.Time.Format(time.RFC3339)+`", "level": "ok", "warnings": [`+warnings+`]}`)
+	published := status.Published{LacksSuccessor: isNoticed}
+	published.Time, published.Level = m.Time, verdict.OK
+	text, _ := json.Marshal(published) // it has only plain values
+	m.Write(verdict.File, string(text))
 }
 
 func fencings(m *machine, first, second string) {
@@ -264,8 +267,8 @@ func TestVerdict(t *testing.T) {
 		{"no successor", func(m *machine) { delete(m.Nodes["db3"].Attributes, "vip-takeover"); m.SetSimulation("vip", "db3") },
 			1, safe, "Warning: the floating IP 192.168.205.70 has no successor for an early takeover, because Pacemaker would choose db3"},
 		{"stopped takeover service", func(m *machine) { delete(m.Units, "holdfast-takeover.service") }, 1, safe, "run: systemctl start holdfast-takeover.service"},
-		{"successor is missing after a move", func(m *machine) { lacksSuccessor(m, "") }, 0, safe, ""},
-		{"successor is missing for long", func(m *machine) { lacksSuccessor(m, `"it has no successor for an early takeover"`) }, 1, safe, "has no successor"},
+		{"successor is missing after a move", func(m *machine) { lacksSuccessor(m, false) }, 0, safe, ""},
+		{"successor is missing for long", func(m *machine) { lacksSuccessor(m, true) }, 1, safe, "has no successor"},
 		{"frozen takeover service", func(m *machine) { m.Write(verdict.AliveFile, "") }, 1, safe, "holdfast-takeover.service hangs on db1"},
 		{"frozen Corosync", func(m *machine) { m.HasSilentCorosync = true; clear(m.Peers) },
 			3, "It is unknown whether clients can commit: Corosync does not answer on db1, so the state of the other nodes is old.", "Waiting for Corosync on db1"},

@@ -14,7 +14,7 @@ func (r Reading) greetWriterPort(a verdict.AddressFacts, nodes []string) (state.
 	if node == "" {
 		return state.Greeting{}, state.NoWriter(a.Port)
 	}
-	return r.Greet(r.Cluster.NodeAddress(node), a.Port)
+	return r.sources.Greet(r, r.Cluster.NodeAddress(node), a.Port)
 }
 
 // likelyHolder returns the node at which clients would find the writer, or "". While Corosync waits for a lost node, the

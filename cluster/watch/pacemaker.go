@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"holdfast/cib"
+	"holdfast/cluster/check"
 	"holdfast/cluster/host"
 	"holdfast/cluster/state"
 	"holdfast/cluster/status"
@@ -35,6 +36,7 @@ type details struct {
 	directories    directories
 	certificateEnd time.Time
 	problems       []string // of the early takeover
+	lacksSuccessor bool
 }
 
 // pacemakerSource keeps Pacemaker's state, and the details, up to date.
@@ -58,13 +60,13 @@ func (p *pacemakerSource) change(do func()) {
 	do()
 }
 
-func (p *pacemakerSource) cluster() (c state.Cluster, isSilent bool) {
+func (p *pacemakerSource) cluster() (c state.Cluster, err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if !p.isConnected || p.state == nil || !p.asked.IsZero() && time.Since(p.asked) > pacemakerPatience {
-		return c, true
+		return c, state.ErrNoAnswer
 	}
-	return *p.state, false
+	return *p.state, nil
 }
 
 func (p *pacemakerSource) details() details {
@@ -146,8 +148,9 @@ func (p *pacemakerSource) readDetails(isStart bool) time.Duration {
 	all := readOptions(o)
 	d := details{socket: cmp.Or(all.Get("socket"), mariadb.DefaultSocket), port: serverPort(all), certificateEnd: o.CertificateEnd()}
 	d.directories = findDirectories(all)
-	if _, isSilent := p.cluster(); !isStart && !isSilent {
-		d.problems = status.TakeoverProblems(o, false)
+	if _, err := p.cluster(); !isStart && err == nil {
+		views, successors := status.ProblemTexts(check.Views(o)), status.ProblemTexts(check.Successors(o))
+		d.problems, d.lacksSuccessor = append(views, successors...), len(successors) > 0
 	}
 	p.change(func() { p.last = d })
 	if len(d.problems) > 0 {

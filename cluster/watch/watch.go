@@ -19,11 +19,9 @@ import (
 	"time"
 
 	"holdfast/cluster/alter"
-	"holdfast/cluster/config"
 	"holdfast/cluster/equal"
 	"holdfast/cluster/host"
 	"holdfast/cluster/peers"
-	"holdfast/cluster/state"
 	"holdfast/cluster/status"
 	"holdfast/internal/base/watchdog"
 	"holdfast/internal/rules/verdict"
@@ -49,9 +47,7 @@ type watcher struct {
 	alter     *alter.Service
 	echoed    time.Time // when Corosync last delivered a pulse
 	summary   string    // the last one in the log
-
-	settings       string // the text from which expectsBackups follows
-	expectsBackups bool
+	gatherer  status.Gatherer
 }
 
 // Run watches until ctx ends.
@@ -99,50 +95,8 @@ func makeDirectory(path string) error {
 
 // observe takes less than a second.
 func (w *watcher) observe(ctx context.Context) status.Published {
-	begin, details := time.Now(), w.pacemaker.details()
-	own := w.Observe().Pulse()
-	own.CertificateEnd = details.certificateEnd
-	own.SetServer(w.server.read(ctx, details.socket, serverWait))
-	if own.Alter = w.alter.Pulse(); own.Equality != nil {
-		own.Equality.IsAltering = w.alter.IsAltering()
-	}
-	own.Alerts = w.alerter.pulse()
-	text, _ := json.Marshal(own) // it has only plain values
-	exchange, cancel := context.WithTimeout(ctx, pulseWait)
-	defer cancel()
-	round := w.pulses.Exchange(exchange, text, begin.Add(-pulseWait))
-
-	r := status.Reading{Now: begin, Node: w.Node, IsCorosyncSilent: !round.HasEcho, Reports: map[string]state.Report{}, Problems: details.problems}
-	if round.HasEcho {
-		w.echoed = begin
-	}
-	r.CorosyncSilence, r.LinkProblem = begin.Sub(w.echoed), w.Observe().LinkProblem()
-	if text := w.Read(config.File); text != w.settings {
-		w.settings, w.expectsBackups = text, config.ExpectsBackups(text, w.Node)
-	}
-	r.ExpectsBackups = w.expectsBackups
-	isLate := !round.IsComplete
-	for _, pulse := range round.Pulses {
-		if report := (state.Report{}); json.Unmarshal(pulse, &report) == nil {
-			r.Reports[report.Node], isLate = report, isLate || report.ServerError == state.ErrSilent.Error()
-		}
-	}
-	r.Reports[w.Node] = own
-	r.Cluster, r.IsPacemakerSilent = w.pacemaker.cluster()
-	r.Greet = func(address string, port int) (state.Greeting, error) {
-		if port == 0 {
-			port = details.port
-		}
-		floatingIP := address
-		if writer := r.Cluster.WriterPort(); writer.IsOnlyWay() { // address is that of a node
-			floatingIP = writer.Target.String()
-		}
-		err := w.knocker.knock(ctx, address, port, servingHolder(r, floatingIP))
-		if isLate = isLate || isTimeout(err); err != nil {
-			return state.Greeting{}, state.NoAnswer(address, port)
-		}
-		return state.Greeting{}, nil
-	}
+	sources := &roundSources{watcher: w, ctx: ctx, details: w.pacemaker.details()}
+	r := w.gatherer.Gather(w.Observe(), sources)
 	s := r.Status()
 	if !w.isDelayed() {
 		w.equal.Offer(newRound(r))
@@ -151,8 +105,8 @@ func (w *watcher) observe(ctx context.Context) status.Published {
 	for i := range s.Nodes {
 		s.Nodes[i].Server = nil // a pulse has only some of its fields
 	}
-	w.alerter.offer(s, r.Reports, details.port)
-	return status.Published{Status: s, IsLate: isLate || r.IsPacemakerSilent}
+	w.alerter.offer(s, r.Reports, sources.details.port)
+	return status.Published{Status: s, IsLate: sources.isLate || r.IsPacemakerSilent, LacksSuccessor: sources.details.lacksSuccessor}
 }
 
 func (w *watcher) publish(p status.Published) error {
