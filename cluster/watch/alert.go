@@ -94,6 +94,7 @@ func (a *alerter) pulse() *verdict.AlertPulse {
 func (a *alerter) run(ctx context.Context) {
 	a.alerts = verdict.NewAlerts(a.machine.Node, readLedger(a.machine, a.file, levelFile))
 	var message *verdict.Message
+	var settings, command string // to parse them each second would cost more than the verdict
 	results := make(chan state.Result, 1)
 	for {
 		select {
@@ -107,10 +108,12 @@ func (a *alerter) run(ctx context.Context) {
 					cmp.Or(result.Tail(5), fmt.Sprint("exit status ", result.Status)))
 			}
 		case o := <-a.offers:
-			command := config.AlertCommand(a.machine.Read(a.settings))
+			if text := a.machine.Read(a.settings); text != settings {
+				settings, command = text, config.AlertCommand(text)
+			}
 			if m := a.alerts.Step(a.newRound(ctx, o, command)); m != nil {
 				message = m
-				go func() { results <- a.send(command, m, o.status) }()
+				go func(command string) { results <- a.send(command, m, o.status) }(command)
 			}
 		}
 		p := a.alerts.Pulse()
