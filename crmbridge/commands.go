@@ -314,10 +314,10 @@ func doctorCommand() *cobra.Command {
 		Use:   "doctor [OPTION...]",
 		Short: "check the node and the cluster for problems, and print remedies",
 		Long: `Checks the connections of the daemon, the clock, the journal, how far back the
-records go, fencing, quorum, the settings of the resources, when the
-certificate of this node's server expires, and the problems that
-"holdfast-backup status" reports. For each problem, the command also prints a
-remedy.
+records go, fencing, quorum, the nodes, the settings and failures of the
+resources, when the certificate of this node's server expires, and the problems
+that "holdfast-backup status" reports. For each problem, the command also prints
+a remedy.
 
 The exit status is 1 if a finding is an error, and 0 if there are only
 warnings.`,

@@ -45,11 +45,11 @@ func Run(ctx context.Context, store archive.Store) []findings.Finding {
 	if settings, err := corosync.ReadSettings(ctx); err == nil { // otherwise checkQuorum has reported it
 		found = append(found, findings.Token(settings.Token))
 	}
-	state, err := readCIB(ctx)
+	state, status, err := readCluster(ctx)
 	if err != nil {
 		found = append(found, findings.Fail("Pacemaker", err.Error(), "if Pacemaker is stopped, start it; otherwise run crmbridge doctor as root or as a member of the group haclient"))
 	} else {
-		found = append(found, checkCluster(state)...)
+		found = append(found, checkCluster(state, status)...)
 	}
 	found = append(found, checkCertificate(ServerCertificate, time.Now())...)
 	found = append(found, checkBackup(backupstatus.StatusFile, time.Now())...)
@@ -125,11 +125,17 @@ func checkQuorum(quorate bool, err error) findings.Finding {
 	return findings.Good("Corosync", "running, and this node has quorum")
 }
 
-// readCIB reads the whole CIB from Pacemaker.
-func readCIB(ctx context.Context) (cib.State, error) {
+// readCluster reads the whole CIB, and the status that Pacemaker derives from it.
+func readCluster(ctx context.Context) (cib.State, *pacemaker.Status, error) {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	return pacemaker.New().CIB(ctx)
+	cluster := pacemaker.New()
+	state, err := cluster.CIB(ctx)
+	if err != nil {
+		return state, nil, err
+	}
+	status, err := cluster.WholeStatus(ctx)
+	return state, status, err
 }
 
 // checkKept checks that the records for reports are saved, and intact. s and err are the results of archive.Store.Summarize.

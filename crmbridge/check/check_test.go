@@ -15,6 +15,7 @@ import (
 	"holdfast/crmbridge/kernel"
 	"holdfast/crmbridge/unit"
 	"holdfast/internal/rules/findings"
+	"holdfast/internal/system/pacemaker"
 )
 
 // healthyCluster returns the state of a cluster without problems.
@@ -22,7 +23,6 @@ func healthyCluster() cib.State {
 	return cib.State{
 		Cluster:    cib.Cluster{Quorate: true, DC: "1"},
 		Nodes:      []cib.Node{{ID: "1", Name: "db1"}, {ID: "2", Name: "db2"}},
-		NodeStates: []cib.NodeState{{ID: "1", Name: "db1", Member: true, Online: true}, {ID: "2", Name: "db2", Member: true, Online: true}},
 		Properties: []cib.Property{{Name: "transition-delay", Value: "250ms"}},
 		Resources:  []cib.Resource{{ID: "fence", Class: "stonith"}, {ID: "vip", Type: "IPaddr2"}, {ID: "galera", Type: "galera"}},
 		Schedules: []cib.Schedule{
@@ -61,6 +61,9 @@ func TestClusterChecks(t *testing.T) {
 		{"no fencing", property("stonith-enabled", "false"), findings.Error, "may continue to write"},
 		{"no fence device", func(s *cib.State) { s.Resources = s.Resources[1:] }, findings.Error, "no fence device"},
 		{"quorum ignored", property("no-quorum-policy", "ignore"), findings.Error, "two parts of the cluster"},
+		{"resources frozen without quorum", property("no-quorum-policy", "freeze"), findings.Error, "two parts of the cluster"},
+		{"fencing without quorum", property("no-quorum-policy", "fence"), findings.OK, "no-quorum-policy is fence"},
+		{"its old name, in capitals", property("no-quorum-policy", "SUICIDE"), findings.OK, ""},
 		{"maintenance", property("maintenance-mode", "true"), findings.Error, "neither monitored nor recovered"},
 		{"no transition-delay", func(s *cib.State) { s.Properties = nil }, findings.Warning, "pcs property set transition-delay=250ms"},
 		{"a transition-delay of 0", func(s *cib.State) { s.Properties[0].Value = "0s" }, findings.Warning, "one second longer"},
@@ -68,23 +71,13 @@ func TestClusterChecks(t *testing.T) {
 		{"a transition-delay without a unit", func(s *cib.State) { s.Properties[0].Value = "1" }, findings.OK, ""},
 		{"a transition-delay in ISO 8601", func(s *cib.State) { s.Properties[0].Value = "PT1S" }, findings.OK, ""},
 		{"the old name of transition-delay", func(s *cib.State) { s.Properties[0].Name = "crmd-transition-delay" }, findings.OK, ""},
-		{"an offline node", func(s *cib.State) { s.NodeStates[1].Online = false }, findings.Error, "db2 is offline"},
 		{"no DC", func(s *cib.State) { s.Cluster.DC = "" }, findings.Error, "has no DC"},
-		{"standby", func(s *cib.State) {
-			s.Attributes = append(s.Attributes, cib.Attribute{Node: "db2", Name: "standby", Value: "on"})
-		}, findings.Warning, "db2 is in standby"},
 		{"an old constraint", func(s *cib.State) {
 			s.Constraints = append(s.Constraints, cib.Constraint{ID: "cli-prefer-vip", Resource: "vip"})
 		}, findings.Warning, "pcs resource clear vip"},
-		{"an unmanaged resource", func(s *cib.State) {
-			s.Settings = append(s.Settings, cib.Setting{Resource: "vip", Name: "is-managed", Value: "false"})
-		}, findings.Error, "pcs resource manage vip"},
 		{"a disabled resource", func(s *cib.State) {
 			s.Settings = append(s.Settings, cib.Setting{Resource: "vip", Name: "target-role", Value: "stopped"})
 		}, findings.Warning, "pcs resource enable vip"},
-		{"a failcount", func(s *cib.State) {
-			s.Attributes = append(s.Attributes, cib.Attribute{Node: "db1", Name: "fail-count-galera#monitor_2000", Value: "1"})
-		}, findings.Warning, "galera has failed on db1; its failcount is 1"},
 		{"no floating IP", func(s *cib.State) { s.Resources = append(s.Resources[:1:1], s.Resources[2]) }, findings.Warning, "cannot record interruptions"},
 		{"an unmonitored fence device", changeOperation("fence", "monitor", "", func(x *cib.Schedule) { x.Disabled = true }), findings.Warning, "pcs stonith update fence op monitor"},
 		{"an unmonitored floating IP", changeOperation("vip", "monitor", "", func(x *cib.Schedule) { x.Interval = 0 }), findings.Error, "vip is not monitored"},
@@ -119,19 +112,67 @@ func TestClusterChecks(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			s := healthyCluster()
 			c.change(&s)
-			var out bytes.Buffer
-			worst := findings.OK
-			for _, f := range checkCluster(s) {
-				if f.Grade == findings.Error || f.Grade == findings.Warning && worst == findings.OK {
-					worst = f.Grade
-				}
-				if f.Grade != findings.OK && f.Remedy == "" {
-					t.Errorf("%s has no remedy", f.What)
-				}
-			}
-			Print(&out, checkCluster(s))
-			if worst != c.want || !strings.Contains(out.String(), c.output) {
-				t.Errorf("%s, want %s with %q:\n%s", worst, c.want, c.output, out.String())
+			expectFindings(t, checkCluster(s, parseStatus(t, `online="true"`, "")), c.want, c.output)
+		})
+	}
+}
+
+// parseStatus returns the status of a cluster whose node db2 has a state, with further elements.
+func parseStatus(t *testing.T, db2, more string) *pacemaker.Status {
+	t.Helper()
+	nodes := `<nodes><node name="db1" online="true"/><node name="db2" ` + db2 + `/></nodes>`
+	status, err := pacemaker.ParseStatus([]byte("<pacemaker-result>" + nodes + more + "</pacemaker-result>"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return status
+}
+
+// expectFindings checks the worst grade, and a part of the output.
+func expectFindings(t *testing.T, found []findings.Finding, want findings.Grade, output string) {
+	t.Helper()
+	worst := findings.OK
+	for _, f := range found {
+		if f.Grade == findings.Error || f.Grade == findings.Warning && worst == findings.OK {
+			worst = f.Grade
+		}
+		if f.Grade != findings.OK && f.Remedy == "" {
+			t.Errorf("%s has no remedy", f.What)
+		}
+	}
+	var out bytes.Buffer
+	if Print(&out, found); worst != want || !strings.Contains(out.String(), output) {
+		t.Errorf("%s, want %s with %q:\n%s", worst, want, output, out.String())
+	}
+}
+
+func TestStatusChecks(t *testing.T) {
+	const online = `online="true"`
+	const unmanaged = `<resources><clone><resource id="galera:0" managed="false"/><resource id="galera:1" managed="false"/></clone></resources>`
+	failcount := func(count string) string {
+		return `<node_history><node name="db1"><resource_history id="galera:0" migration-threshold="3" fail-count="` + count +
+			`"/></node></node_history>`
+	}
+	for _, c := range []struct {
+		name, db2, more string
+		want            findings.Grade
+		output          string
+		problems        int
+	}{
+		{"no problem", online, failcount("0"), findings.OK, "Nodes: all 2 nodes are online, and db1 is the DC", 0},
+		{"an offline node", `online="false"`, "", findings.Error, "Nodes: db2 is offline", 1},
+		{"a lost node", `online="false" unclean="true"`, "", findings.Error, "Fencing: Pacemaker has not fenced db2 yet", 2},
+		{"standby", online + ` standby="true"`, "", findings.Warning, "Nodes: db2 is in standby", 1},
+		{"a node in maintenance", online + ` maintenance="true"`, unmanaged, findings.Error, "pcs node unmaintenance db2", 1},
+		{"an unmanaged resource", online, unmanaged, findings.Error, "pcs resource manage galera;", 1},
+		{"a failcount", online, failcount("1"), findings.Warning, "Resources: galera has failed on db1; its failcount is 1\n", 1},
+		{"a failcount at its limit", online, failcount("INFINITY"), findings.Warning, "is INFINITY, which keeps it off that node", 1},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			found := checkCluster(healthyCluster(), parseStatus(t, c.db2, c.more))
+			expectFindings(t, found, c.want, c.output)
+			if found = slices.DeleteFunc(found, func(f findings.Finding) bool { return f.Grade == findings.OK }); len(found) != c.problems {
+				t.Errorf("%+v, want %d problems", found, c.problems)
 			}
 		})
 	}

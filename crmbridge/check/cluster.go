@@ -7,16 +7,19 @@ import (
 
 	"holdfast/cib"
 	"holdfast/internal/rules/findings"
+	"holdfast/internal/system/pacemaker"
 )
 
-// checkCluster checks the configuration and the state of the cluster in the CIB.
-func checkCluster(s cib.State) []findings.Finding {
+// checkCluster checks the configuration and the state of the cluster. Like the verdict, it leaves it to Pacemaker's status which node
+// is online, which resource is managed, and which failure still counts.
+func checkCluster(s cib.State, status *pacemaker.Status) []findings.Finding {
 	found := []findings.Finding{findings.Good("Pacemaker", "running, and the CIB can be read")}
 	found = append(found, checkCIBFormat(s)...)
-	found = append(found, checkNodes(s)...)
+	found = append(found, checkNodes(s, status)...)
 	found = append(found, checkFencing(s)...)
 	found = append(found, checkPolicies(s)...)
-	found = append(found, checkResources(s)...)
+	found = append(found, checkMaintenance(s, status)...)
+	found = append(found, checkResources(s, status)...)
 	return append(found, findings.Timing(s)...)
 }
 
@@ -30,21 +33,24 @@ func checkCIBFormat(s cib.State) []findings.Finding {
 }
 
 // checkNodes checks that all nodes are online and not in standby, and that there is a DC.
-func checkNodes(s cib.State) []findings.Finding {
+func checkNodes(s cib.State, status *pacemaker.Status) []findings.Finding {
 	var found []findings.Finding
-	for _, n := range s.NodeStates {
+	for _, n := range status.Nodes {
 		switch {
-		case !n.Member || !n.Online:
-			found = append(found, findings.Fail("Nodes", n.Name+" is offline", "pcs cluster start "+n.Name))
-		case s.Standby(n.Name):
+		case !n.Online:
+			found = append(found, findings.Fail("Nodes", n.Name+" is offline", findings.OfflineRemedy(n.Name)))
+		case n.Standby:
 			found = append(found, findings.Warn("Nodes", n.Name+" is in standby", fmt.Sprintf("when the maintenance of %s is finished: pcs node unstandby %s", n.Name, n.Name)))
+		}
+		if n.Unclean {
+			found = append(found, findings.Unfenced(n.Name))
 		}
 	}
 	if s.Cluster.DC == "" {
 		found = append(found, findings.Fail("Nodes", "the cluster has no DC, so Pacemaker cannot recover resources", "check with crm_mon -1 which nodes are online, and check the network between the nodes"))
 	}
 	if len(found) == 0 {
-		found = append(found, findings.Good("Nodes", fmt.Sprintf("all %d nodes are online, and %s is the DC", len(s.NodeStates), s.NodeName(s.Cluster.DC))))
+		found = append(found, findings.Good("Nodes", fmt.Sprintf("all %d nodes are online, and %s is the DC", len(status.Nodes), s.NodeName(s.Cluster.DC))))
 	}
 	return found
 }
@@ -63,18 +69,14 @@ func checkFencing(s cib.State) []findings.Finding {
 	return []findings.Finding{findings.Good("Fencing", fmt.Sprintf("enabled, with %d devices", len(devices)))}
 }
 
-// checkPolicies checks no-quorum-policy, maintenance-mode and stop-all-resources. It always returns
-// a finding for no-quorum-policy, and for the others only if they are on.
+// checkPolicies checks no-quorum-policy and stop-all-resources.
 func checkPolicies(s cib.State) []findings.Finding {
 	var found []findings.Finding
-	switch policy := s.Property("no-quorum-policy", "stop"); policy {
-	case "stop", "suicide", "demote":
+	switch policy := s.Property("no-quorum-policy", "stop"); strings.ToLower(policy) {
+	case "stop", "demote", "fence", "suicide": // the last is the old name of fence
 		found = append(found, findings.Good("Quorum", "no-quorum-policy is "+policy))
 	default:
 		found = append(found, findings.Fail("Quorum", fmt.Sprintf("no-quorum-policy is %s: after a network failure, two parts of the cluster may both run the service", policy), "pcs property set no-quorum-policy=stop"))
-	}
-	if cib.IsTrue(s.Property("maintenance-mode", "false")) {
-		found = append(found, findings.Fail("Maintenance", "maintenance-mode is on: resources are neither monitored nor recovered", "when the maintenance is finished: pcs property set maintenance-mode=false"))
 	}
 	if cib.IsTrue(s.Property("stop-all-resources", "false")) {
 		found = append(found, findings.Fail("Maintenance", "stop-all-resources is on: no resource runs", "pcs property set stop-all-resources=false"))
@@ -82,9 +84,30 @@ func checkPolicies(s cib.State) []findings.Finding {
 	return found
 }
 
-// checkResources checks for left-over constraints, for unmanaged and disabled resources, for
+// checkMaintenance names only the widest cause, because Pacemaker also shows the resources in a maintenance as unmanaged.
+func checkMaintenance(s cib.State, status *pacemaker.Status) (found []findings.Finding) {
+	const effect, later = "resources are neither monitored nor recovered", "when the maintenance is finished: "
+	if s.Maintenance("") {
+		return append(found, findings.Fail("Maintenance", "maintenance-mode is on: "+effect, later+"pcs property set maintenance-mode=false"))
+	}
+	for _, n := range status.Nodes {
+		if n.Maintenance {
+			found = append(found, findings.Fail("Maintenance", n.Name+" is in maintenance: its "+effect, later+"pcs node unmaintenance "+n.Name))
+		}
+	}
+	if len(found) > 0 {
+		return found
+	}
+	for _, id := range slices.Compact(slices.Sorted(slices.Values(status.Unmanaged))) {
+		found = append(found, findings.Fail("Resources", id+" is not managed, so Pacemaker does not recover this resource",
+			"pcs resource manage "+id+"; if that does not help, pcs status shows the cause"))
+	}
+	return found
+}
+
+// checkResources checks for left-over constraints, for disabled resources, for
 // failcounts, and that galera and a floating IP are configured.
-func checkResources(s cib.State) []findings.Finding {
+func checkResources(s cib.State, status *pacemaker.Status) []findings.Finding {
 	var found []findings.Finding
 	for _, c := range s.Constraints {
 		if c.ByAdministrator() {
@@ -92,25 +115,24 @@ func checkResources(s cib.State) []findings.Finding {
 		}
 	}
 	for _, x := range s.Settings {
-		switch {
-		case x.Name == "is-managed" && !cib.IsTrue(x.Value):
-			found = append(found, findings.Fail("Resources", fmt.Sprintf("%s is not managed, so Pacemaker does not recover this resource", x.Resource), "pcs resource manage "+x.Resource))
-		case x.Name == "target-role" && strings.EqualFold(x.Value, "Stopped"):
+		if x.Name == "target-role" && strings.EqualFold(x.Value, "Stopped") {
 			found = append(found, findings.Warn("Resources", x.Resource+" is disabled (target-role=Stopped)", "pcs resource enable "+x.Resource))
 		}
 	}
-	for _, a := range s.Attributes {
-		if resource, ok := strings.CutPrefix(a.Name, "fail-count-"); ok && a.Value != "0" {
-			resource, _, _ = strings.Cut(resource, "#")
-			found = append(found, findings.Warn("Resources", fmt.Sprintf("%s has failed on %s; its failcount is %s", resource, a.Node, a.Value), "find the cause with crmbridge history, then run pcs resource cleanup "+resource))
+	for _, f := range status.FailCounts() {
+		what := fmt.Sprintf("%s has failed on %s; its failcount is %s", f.Resource, f.Node, f.Count)
+		remedy := "then run pcs resource cleanup " + f.Resource
+		if f.IsExhausted {
+			what, remedy = what+", which keeps it off that node", "and "+findings.ExhaustedRemedy
 		}
+		found = append(found, findings.Warn("Resources", what, "find the cause with crmbridge history, "+remedy))
 	}
 	address := slices.ContainsFunc(s.Resources, func(r cib.Resource) bool { return r.Type == "IPaddr2" })
 	database := slices.ContainsFunc(s.Resources, func(r cib.Resource) bool { return r.Type == "galera" })
 	if !address || !database {
 		found = append(found, findings.Warn("Resources", "the cluster lacks a galera resource or an IPaddr2 resource, so crmbridge cannot record interruptions", "holdfast-cluster setup creates both resources"))
 	}
-	if len(found) == 0 {
+	if len(found) == 0 && len(status.Unmanaged) == 0 {
 		found = append(found, findings.Good("Resources", "galera and a floating IP are configured, and no resource has failed"))
 	}
 	return found

@@ -34,12 +34,12 @@ func (j judgement) waits(v Verdict) []Wait {
 		case fencing == FencingPending && !j.lacksQuorum():
 			add("the fencing of "+n.Name, "if this lasts, "+findings.FencingRemedy(n.Name))
 		case n.Role == Offline && needsNodes:
-			add(n.Name+", which is offline", "switch it on; if it runs, run: pcs cluster start "+n.Name)
+			add(n.Name+", which is offline", findings.OfflineRemedy(n.Name))
 		case n.Role == Standby && needsNodes:
 			add(j.explainStandby(n))
 		}
 		if n.IsOnline && len(n.Exhausted) > 0 {
-			add("the failures of "+join(n.Exhausted)+" on "+n.Name+" to expire", "to try again at once, run: pcs resource cleanup")
+			add("the failures of "+join(n.Exhausted)+" on "+n.Name+" to expire", findings.ExhaustedRemedy)
 		}
 	}
 	if j.Disabled != "" {

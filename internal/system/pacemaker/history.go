@@ -1,6 +1,7 @@
 package pacemaker
 
 import (
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -28,16 +29,29 @@ func ParseScore(text string) int {
 	return n
 }
 
-// IsExhausted reports whether its failcount keeps a resource off a node.
-func (h history) IsExhausted(resource, node string) bool {
+// FailCount counts the failures of a resource on a node that have not expired.
+type FailCount struct {
+	Resource, Node string
+	Count          string // a number, or INFINITY
+	IsExhausted    bool   // it keeps the resource off the node
+}
+
+// FailCounts returns those that are not 0.
+func (h history) FailCounts() (all []FailCount) {
 	for _, n := range h.NodeHistories {
 		for _, r := range n.Resources {
-			if id, _, _ := strings.Cut(r.ID, ":"); n.Node == node && id == resource && ParseScore(r.Threshold) > 0 && ParseScore(r.FailCount) >= ParseScore(r.Threshold) {
-				return true
+			if count, limit := ParseScore(r.FailCount), ParseScore(r.Threshold); count > 0 {
+				id, _, _ := strings.Cut(r.ID, ":")
+				all = append(all, FailCount{Resource: id, Node: n.Node, Count: r.FailCount, IsExhausted: limit > 0 && count >= limit})
 			}
 		}
 	}
-	return false
+	return all
+}
+
+// IsExhausted reports whether its failcount keeps a resource off a node.
+func (h history) IsExhausted(resource, node string) bool {
+	return slices.ContainsFunc(h.FailCounts(), func(f FailCount) bool { return f.Resource == resource && f.Node == node && f.IsExhausted })
 }
 
 // HasFailedFencing reports whether the last finished attempt to fence a node has failed.
