@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"holdfast/cluster/config"
 	"holdfast/cluster/plan"
 	"holdfast/cluster/state"
 	"holdfast/internal/rules/nodestate"
@@ -123,12 +124,13 @@ func (c *checker) checkEqualNodes() {
 		}
 	}
 	for _, d := range differences(settings) {
-		c.wrongf("the setting %s; write the same value into the settings file of every node", d)
+		c.wrongf("the setting %s; on the node with the right settings file, run: holdfast-cluster migrate", d)
 	}
 	if all := differences(options); len(all) > 0 {
 		const shown = 10
 		for _, d := range all[:min(len(all), shown)] {
-			c.wrongf("the option %s, so a failover changes how the server behaves; set the same value in the option files of every node, and run: holdfast-cluster restart --all", d)
+			c.wrongf("the option %s, so a failover changes how the server behaves; remove it from your own option files, "+
+				"set it in %s on one node, and run there: holdfast-cluster migrate", d, config.ServerFile)
 		}
 		if len(all) > shown {
 			c.wrongf("%d more options differ; compare the output of my_print_defaults --mysqld on the nodes", len(all)-shown)

@@ -89,7 +89,7 @@ func TestSettings(t *testing.T) {
 
 func TestEqualNodes(t *testing.T) {
 	checkRows(t, "nodes", []row{
-		{"own setting", "RESTART_AFTER=10", nil, `the setting RESTART_AFTER is "10" on db1, but "300" on db2 db3; write the same value`},
+		{"own setting", "RESTART_AFTER=10", nil, `the setting RESTART_AFTER is "10" on db1, but "300" on db2 db3; on the node with`},
 		{"another spelling", "EARLY_TAKEOVER=True|MAX_BACKLOG=1gb", nil, ""},
 		{"passwords", "HACLUSTER_PASSWORD=xyzzy", sets("wsrep_sst_auth=sst:xyzzy"), ""},
 		{"option of a peer", "", func(m *machine) { m.Peers["db3"].Options["max_connections"] = "77" }, `the option max_connections is "77" on db3, but not set on db1 db2, so`},

@@ -1,6 +1,9 @@
 package check
 
-import "holdfast/internal/base/sqltext"
+import (
+	"holdfast/cluster/config"
+	"holdfast/internal/base/sqltext"
+)
 
 // encryptedQuery returns a row for one encrypted table, if there is any: its name, whether new binary logs are encrypted, and
 // whether the keys are in a file.
@@ -19,8 +22,7 @@ func (c *checker) checkClearRows() {
 		c.warnf(problem+"keep the logs on an encrypted volume, "+
 			"because Holdfast reads encrypted logs only with the plugin file_key_management", rows[0][0])
 	case rows[0][1] != "1":
-		c.wrongf(problem+"add encrypt_binlog=ON to the option file with the keys on every node, and run: holdfast-cluster restart --all",
-			rows[0][0])
+		c.wrongf(problem+"add encrypt_binlog=ON to %s on one node, and run there: holdfast-cluster migrate", rows[0][0], config.ServerFile)
 	default:
 		c.checkOldestLog()
 	}

@@ -58,7 +58,8 @@ func (c *checker) checkSizes() {
 		c.lacks(has+" of the "+strconv.Itoa(memory)+" MB of this machine, so the kernel can kill the server", state.BufferPool)
 	}
 	if size, _ := settings.Megabytes(c.CacheSize); size == 256 && sizes[state.GCache] >= 2*size {
-		c.warnf("GCACHE_SIZE=256M is the value of an earlier example, but this machine suits %dM; leave the setting empty on every node, and run: holdfast-cluster migrate", sizes[state.GCache])
+		c.warnf("GCACHE_SIZE=256M is the value of an earlier example, but this machine suits %dM; "+
+			"leave the setting empty on one node, and run there: holdfast-cluster migrate", sizes[state.GCache])
 	}
 	c.otherwise("the buffer pool has %d MB of the %d MB of this machine", pool, memory)
 }
