@@ -82,3 +82,13 @@ func TestRefreshWaitsForQuietButNotForEver(t *testing.T) {
 		}
 	})
 }
+
+// TestOnlyAHangingServerDelaysStatus: a server that is down or refuses the login answers at once.
+func TestOnlyAHangingServerDelaysStatus(t *testing.T) {
+	for err, want := range map[error]bool{state.ErrSilent: true, state.ErrServerDown: false, state.QueryError{Code: 1045}: false} {
+		var r state.Report
+		if r.SetServer(state.Server{}, err); r.IsServerHanging != want {
+			t.Errorf("%#v: %t, want %t", err, r.IsServerHanging, want)
+		}
+	}
+}
