@@ -240,7 +240,8 @@ func (n nodeChange) deleteNode() step.Plan {
 		}
 		return n.decide(func(o *state.Observation, c state.Cluster) step.Plan { return step.If(n.isKnown(o, c), p) })
 	}
-	forget := step.Sequence(step.Change("", pacemaker.RemoveNode(name)...), ifKnown(step.Wait(name+" is still in Pacemaker's list of nodes")))
+	forget := step.Sequence(step.Change("", pacemaker.RemoveNode(name)...),
+		ifKnown(step.Wait(name+" is still in Pacemaker's list of nodes")))
 	return step.Sequence(
 		step.Decide(func(o *state.Observation) step.Plan {
 			if o.Corosync().HasMember(name) {

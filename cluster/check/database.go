@@ -187,7 +187,8 @@ func (c *checker) checkCaches() {
 		c.unknownf("%s does not report the state of its server; see holdfast-cluster status", strings.Join(silent, " "))
 	}
 	if len(small) > 0 {
-		c.wrongf("the cluster writes %d MB in half an hour, which is more than the gcache of %s holds, so a node that is away for this long needs a full state transfer (SST); "+
+		c.wrongf("the cluster writes %d MB in half an hour, which is more than the gcache of %s holds, "+
+			"so a node that is away for this long needs a full state transfer (SST); "+
 			"set GCACHE_SIZE=%dM or more on one node, and run there: holdfast-cluster migrate",
 			needed>>20, strings.Join(small, " "), needed>>20+1)
 	}

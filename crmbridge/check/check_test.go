@@ -148,7 +148,7 @@ func expectFindings(t *testing.T, found []findings.Finding, want findings.Grade,
 
 func TestStatusChecks(t *testing.T) {
 	const online = `online="true"`
-	const unmanaged = `<resources><clone><resource id="galera:0" managed="false"/><resource id="galera:1" managed="false"/></clone></resources>`
+	const unmanaged = `<resources><resource id="galera:0" managed="false"/><resource id="galera:1" managed="false"/></resources>`
 	failcount := func(count string) string {
 		return `<node_history><node name="db1"><resource_history id="galera:0" migration-threshold="3" fail-count="` + count +
 			`"/></node></node_history>`

@@ -50,7 +50,8 @@ func checkNodes(s cib.State, status *pacemaker.Status) []findings.Finding {
 		found = append(found, findings.Fail("Nodes", "the cluster has no DC, so Pacemaker cannot recover resources", "check with crm_mon -1 which nodes are online, and check the network between the nodes"))
 	}
 	if len(found) == 0 {
-		found = append(found, findings.Good("Nodes", fmt.Sprintf("all %d nodes are online, and %s is the DC", len(status.Nodes), s.NodeName(s.Cluster.DC))))
+		what := fmt.Sprintf("all %d nodes are online, and %s is the DC", len(status.Nodes), s.NodeName(s.Cluster.DC))
+		found = append(found, findings.Good("Nodes", what))
 	}
 	return found
 }
@@ -88,11 +89,13 @@ func checkPolicies(s cib.State) []findings.Finding {
 func checkMaintenance(s cib.State, status *pacemaker.Status) (found []findings.Finding) {
 	const effect, later = "resources are neither monitored nor recovered", "when the maintenance is finished: "
 	if s.Maintenance("") {
-		return append(found, findings.Fail("Maintenance", "maintenance-mode is on: "+effect, later+"pcs property set maintenance-mode=false"))
+		return append(found, findings.Fail("Maintenance", "maintenance-mode is on: "+effect,
+			later+"pcs property set maintenance-mode=false"))
 	}
 	for _, n := range status.Nodes {
 		if n.Maintenance {
-			found = append(found, findings.Fail("Maintenance", n.Name+" is in maintenance: its "+effect, later+"pcs node unmaintenance "+n.Name))
+			found = append(found, findings.Fail("Maintenance", n.Name+" is in maintenance: its "+effect,
+				later+"pcs node unmaintenance "+n.Name))
 		}
 	}
 	if len(found) > 0 {
