@@ -169,7 +169,7 @@ func TestUsage(t *testing.T) {
 		{"--allow-read-only --settings /nonexistent restart", 2, missing},
 		{"--allow-read-only --settings /nonexistent encrypt", 2, missing},
 		{"--allow-read-only --settings /nonexistent rekey", 2, missing},
-		{"--settings check setup", 2, "check does not exist"},
+		{"--settings rekey setup", 2, "rekey does not exist"},
 	} {
 		got := execute(on(t.Context(), statetest.New(t)), strings.Fields(test.args)...)
 		if text := map[int]string{0: got.stdout, 2: got.stderr}[test.status]; got.status != test.status || !strings.Contains(text, test.want) {
