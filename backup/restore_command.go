@@ -108,7 +108,6 @@ func restoreCommand() *cobra.Command {
 	c.Flags().StringVar(&o.As, "as", "", "The new `NAME` of the one restored database or table. For a table, it is TABLE or DATABASE.TABLE.")
 	c.Flags().BoolVar(&o.AcceptsLoss, "accept-loss", false, "Restore also if the result is wrong, incomplete, or older than the cluster. "+
 		"The output then has a warning for each such loss, and the exit status is 0.")
-	addDeprecatedOptions(c, &o)
 	c.Flags().BoolVar(&o.Yes, "yes", false, "Stop the servers, and replace their data. Without this option, \"restore cluster\" and \"restore "+
 		"node\" only print what they would do.")
 	_ = c.RegisterFlagCompletionFunc("backup", suggestBackups(c)) // fails only for a missing option

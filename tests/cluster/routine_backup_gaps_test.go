@@ -110,7 +110,7 @@ func (b backupNode) testUnsuitableLogs(t *testing.T, table, damage, repair, caus
 	b.succeed(t, "logs")
 	b.checkAlarm(t, "gap")
 	b.checkGap(t, table, first, "1,2")
-	b.checkRestoredRows(t, table, first+" --skip-gaps", "1,2,4", "WARNING")
+	b.checkRestoredRows(t, table, first+" --accept-loss", "1,2,4", "WARNING")
 	b.archiveAllLogs(t)
 	b.checkRestoredRows(t, table, first, "1,2,3,4")
 	b.checkHealthy(t)
