@@ -17,8 +17,8 @@ import (
 )
 
 // A node that loses its power cannot reset its clients, so the node that gets the floating IP next does it.
-// holdfast-takeover.service gives it all connections (agents/takeover/share/DESIGN.md). For nodes without that service, or
-// with an earlier release, the monitor also publishes up to maxClients lasting connections in an attribute.
+// holdfast-takeover.service gives it all connections (agents/takeover/share/DESIGN.md). For nodes without that service,
+// the monitor also publishes up to maxClients lasting connections in an attribute.
 
 const (
 	// clientsInterval is the time between two lists of the connections. Each list takes the kernel some

@@ -38,9 +38,6 @@ func (f forecasts) of(resource string, p placement) decide.Forecast {
 	if f.version.Configuration() != p.version.Configuration() || f.holders[resource] != p.holder(resource).Node {
 		return decide.Outdated
 	}
-	if f.byResource[resource] == decide.Here && !p.isHolderTakingPart(resource) {
-		return decide.Unmanaged
-	}
 	return f.byResource[resource]
 }
 

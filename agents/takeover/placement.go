@@ -100,14 +100,6 @@ func (p placement) holder(resource string) decide.Holder {
 	return holder
 }
 
-// isHolderTakingPart reports whether the holder gives a resource up for a successor. Without early_takeover=true, only its
-// score shows this: during an upgrade, its service may take the absent parameter for false.
-func (p placement) isHolderTakingPart(resource string) bool {
-	r, _ := p.Find(resource)
-	holder := p.holder(resource).Node
-	return cib.IsTrue(r.Parameters["early_takeover"]) || holder == "" || p.Scores(resource)[holder] > 0
-}
-
 // allowsKeepOut reports whether the server of this node may be kept out: the early takeover is on, the node is not in
 // maintenance mode, and clients have another server.
 func (p placement) allowsKeepOut() bool {

@@ -60,7 +60,7 @@ func TestHolder(t *testing.T) {
 	}{
 		{"started", []string{nodeState("db2", "online", member, "start 0")}, decide.Holder{Node: "db2", Server: "server2"}},
 		{"found by a probe", []string{nodeState("db2", "online", member, "monitor 0")}, decide.Holder{Node: "db2", Server: "server2"}},
-		{"earlier release", []string{nodeState("db2", "online", "", "start 0")}, decide.Holder{Node: "db2"}},
+		{"without the service", []string{nodeState("db2", "online", "", "start 0")}, decide.Holder{Node: "db2"}},
 		{"not found by a probe", []string{nodeState("db2", "online", member, "monitor 7")}, decide.Holder{}},
 		{"stopped", []string{nodeState("db2", "online", member, "stop 0")}, decide.Holder{}},
 		{"being stopped", []string{strings.Replace(nodeState("db2", "online", member, "stop 193"), `op-status="0"`, `op-status="-1"`, 1)}, decide.Holder{Node: "db2", Server: "server2"}},
@@ -70,20 +70,6 @@ func TestHolder(t *testing.T) {
 		got := placementOf(parseCIB(t, "", test.nodes...).State(), "db1").holder("vip")
 		if (got.Start == "") != (got.Node == "") || got.Node != test.want.Node || got.Server != test.want.Server {
 			t.Errorf("%s: the holder is %+v, want %+v", test.name, got, test.want)
-		}
-	}
-}
-
-func TestNoSuccessorOfHolderThatTakesNoPart(t *testing.T) {
-	for _, test := range []struct {
-		parameter, attributes string
-		want                  decide.Forecast
-	}{{"", "holdfast-member=db2", decide.Unmanaged}, {"", "vip-takeover=1", decide.Here}, {"true", "", decide.Here}} {
-		vip := floating.Resource{ID: "vip", IsEarly: true, Parameters: map[string]string{"early_takeover": test.parameter}}
-		p := placementOf(parseCIB(t, "", nodeState("db2", "online", test.attributes, "start 0")).State(), "db1", vip)
-		f := forecasts{holders: map[string]string{"vip": "db2"}, byResource: map[string]decide.Forecast{"vip": decide.Here}}
-		if got := f.of("vip", p); got != test.want {
-			t.Errorf("%+v: got %v", test, got)
 		}
 	}
 }
@@ -125,7 +111,7 @@ func TestAllowsKeepOut(t *testing.T) {
 		{"fit peer", member, member, []floating.Resource{earlyVIP}, true},
 		{"early takeover is off", member, member, []floating.Resource{{ID: "vip"}}, false},
 		{"maintenance mode", member + " maintenance=true", member, []floating.Resource{earlyVIP}, false},
-		{"peer with an earlier release", member, "", []floating.Resource{earlyVIP}, false},
+		{"peer without the service", member, "", []floating.Resource{earlyVIP}, false},
 	} {
 		d := parseCIB(t, "", nodeState("db1", "online", test.own, ""), nodeState("db2", "online", test.peer, ""))
 		if got := placementOf(d.State(), "db1", test.resources...).allowsKeepOut(); got != test.want {

@@ -103,8 +103,8 @@ func TestScenarios(t *testing.T) {
 		{"and it was excluded for a moment", 3, "", "fencing; ban db2; ban db3; settle; ban db3; lose db1; exclude db1; rejoin db1; resume; = ; settle; = db3"},
 		{"and the node that waits fails", 5, "", "fencing; lose db1; resume; settle; kill db2; settle; = db1"},
 		{"successor without Corosync takes no lease", 5, "", "fencing; lose db2; resume; settle; power-off db1; = db3*"},
-		{"holder has an earlier release", 3, "db1", "power-off db1; settle; = ; resume; settle; = db2"},
-		{"successor has an earlier release", 3, "db2", "ban db3; settle; stall; exclude db1; notice db1; = ; rejoin db1; = db1"},
+		{"holder has no service", 3, "db1", "power-off db1; settle; = ; resume; settle; = db2"},
+		{"successor has no service", 3, "db2", "ban db3; settle; stall; exclude db1; notice db1; = ; rejoin db1; = db1"},
 	} {
 		t.Run(s.name, func(t *testing.T) { play(t, newModel(s.size, s.earlierRelease), s.script) })
 	}

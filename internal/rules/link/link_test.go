@@ -27,7 +27,7 @@ type node struct {
 	peers       [3]Peer
 	number      uint16
 	due         time.Time
-	hasNoReport bool // an older release
+	hasNoReport bool // its service does not run
 }
 
 func name(i int) string { return fmt.Sprint("db", i+1) }

@@ -42,7 +42,7 @@ type Peer struct {
 	Host     string
 	Link     Result
 	Report   Report
-	Received time.Time // zero: it has sent no report, as with an older release
+	Received time.Time // zero: it has sent no report
 }
 
 // Name returns the name of the peer for people.
