@@ -1,7 +1,9 @@
 package fitness
 
 import (
+	"cmp"
 	"fmt"
+	"reflect"
 	"strings"
 	"time"
 )
@@ -70,75 +72,54 @@ func hasLasted(begin, now time.Time, limit time.Duration) bool {
 	return !begin.IsZero() && now.Sub(begin) >= limit
 }
 
-// fields returns pointers to all values of m, in the order of its text.
-func (m *Memory) fields() (times []*time.Time, others []any) {
-	return []*time.Time{&m.last.Since, &m.observed, &m.still, &m.marked, &m.pausing, &m.alone, &m.stuck, &m.recovered},
-		[]any{
-			&m.IsReleased, &m.holdsReads, &m.last.servesReads, &m.committed, &m.pausesSent, &m.pausedFor, &m.mark,
-			&m.last.Level, &m.last.Cause, &m.last.reason, &m.last.remedy,
-		}
-}
-
-// laterFields is fields for the values that follow in the text. That of an older release ends before or among them.
-func (m *Memory) laterFields() (times []*time.Time, others []any) {
+// fields returns pointers to all values of m, in the order of its text. A new value belongs at the end.
+func (m *Memory) fields() []any {
 	s := &m.standstill
-	return []*time.Time{&m.excluded, &m.allOut, &s.sampled, &s.away, &s.tried}, []any{&s.position, &s.lastQuery, &s.ticks, &s.io, &s.idle, &s.calmView}
+	return []any{
+		&m.last.Since, &m.observed, &m.still, &m.marked, &m.pausing, &m.alone, &m.stuck, &m.recovered,
+		&m.IsReleased, &m.holdsReads, &m.last.servesReads, &m.committed, &m.pausesSent, &m.pausedFor, &m.mark,
+		&m.last.Level, &m.last.Cause, &m.last.reason, &m.last.remedy,
+		&m.excluded, &m.allOut, &s.sampled, &s.away, &s.tried, &s.position, &s.lastQuery, &s.ticks, &s.io, &s.idle, &s.calmView, &s.full,
+	}
 }
 
-const standstillFields = " %d %d %d %d %d %q"
-
-const otherFields = "%t %t %t %d %d %d %d %q %q %q %q"
+// verbOf returns the verb of the package fmt for the value to which field points.
+func verbOf(field any) string {
+	kind := reflect.TypeOf(field).Elem().Kind()
+	return cmp.Or(map[reflect.Kind]string{reflect.String: "%q", reflect.Bool: "%t"}[kind], "%d")
+}
 
 // String returns one line that [ParseMemory] reads.
 func (m Memory) String() string {
-	var b strings.Builder
-	times, _ := m.fields()
-	for _, t := range times {
-		fmt.Fprint(&b, t.UnixMilli(), " ")
+	var words []string
+	for _, field := range m.fields() {
+		if t, isTime := field.(*time.Time); isTime {
+			field = new(t.UnixMilli())
+		}
+		words = append(words, fmt.Sprintf(verbOf(field), reflect.ValueOf(field).Elem().Interface()))
 	}
-	fmt.Fprintf(&b, otherFields, m.IsReleased, m.holdsReads, m.last.servesReads, m.committed, m.pausesSent, m.pausedFor, m.mark,
-		m.last.Level, m.last.Cause, m.last.reason, m.last.remedy)
-	times, _ = m.laterFields()
-	for _, t := range times {
-		fmt.Fprint(&b, " ", t.UnixMilli())
-	}
-	s := m.standstill
-	fmt.Fprintf(&b, standstillFields, s.position, s.lastQuery, s.ticks, s.io, s.idle, s.calmView)
-	fmt.Fprint(&b, " ", s.full.UnixMilli())
-	return b.String()
+	return strings.Join(words, " ")
 }
 
-// ParseMemory reads the result of [Memory.String]. The empty text is the zero value.
+// ParseMemory reads the result of [Memory.String]. The values after the end of the text stay zero.
 func ParseMemory(text string) (Memory, error) {
 	var m Memory
-	if text == "" {
-		return m, nil
-	}
-	r := strings.NewReader(text)
-	times, others := m.fields()
-	for _, t := range times {
+	r := strings.NewReader(strings.TrimSpace(text))
+	for _, field := range m.fields() {
+		if r.Len() == 0 {
+			break
+		}
 		var milliseconds int64
-		if _, err := fmt.Fscanf(r, "%d ", &milliseconds); err != nil {
+		t, isTime := field.(*time.Time)
+		if isTime {
+			field = &milliseconds
+		}
+		if _, err := fmt.Fscanf(r, verbOf(field), field); err != nil {
 			return Memory{}, fmt.Errorf("read the saved fitness %q: %w", text, err)
 		}
-		*t = time.UnixMilli(milliseconds).UTC()
-	}
-	if _, err := fmt.Fscanf(r, otherFields, others...); err != nil {
-		return Memory{}, fmt.Errorf("read the saved fitness %q: %w", text, err)
-	}
-	times, others = m.laterFields()
-	for _, t := range times {
-		var milliseconds int64
-		if _, err := fmt.Fscan(r, &milliseconds); err == nil {
+		if isTime {
 			*t = time.UnixMilli(milliseconds).UTC()
 		}
-	}
-	if _, err := fmt.Fscanf(r, standstillFields, others...); err != nil {
-		m.standstill = standstill{}
-	}
-	var full int64
-	if _, err := fmt.Fscan(r, &full); err == nil {
-		m.standstill.full = time.UnixMilli(full).UTC()
 	}
 	return m, nil
 }

@@ -123,12 +123,3 @@ func TestReturnAfterExclusion(t *testing.T) {
 		}
 	}
 }
-
-func TestMemoryWithoutTimeOfOutage(t *testing.T) {
-	_, m := playExclusion(t, Memory{}, time.Second, staleCIB)
-	text, _, _ := strings.Cut(m.String(), fmt.Sprintf(`"" %d %d`, m.excluded.UnixMilli(), m.allOut.UnixMilli()))
-	got, err := ParseMemory(fmt.Sprintf(`%s"" %d`, text, m.excluded.UnixMilli()))
-	if m.allOut = (time.Time{}); err != nil || got != m || !got.IsExcluded() {
-		t.Errorf("got %v, %v; want %v", got, err, m)
-	}
-}

@@ -47,10 +47,10 @@ func TestStuckScenarios(t *testing.T) {
 		"a donor whose transfer has ended": {
 			{5 * s, alter(isDesynced, isDonor(true)), "usable desynced, usable schema-change, unfit stuck W R"},
 		},
-		"no node is ahead":                {{long, alter(peers(level, level)), waits}},
-		"only a stuck node is ahead":      {{long, alter(peers(at(Unfit, Stuck, 500), level)), waits}},
-		"an older agent runs a statement": {{long, alter(peers(at(Usable, SchemaChange, 0), level)), waits}},
-		"an older agent has caught up": {
+		"no node is ahead":                   {{long, alter(peers(level, level)), waits}},
+		"only a stuck node is ahead":         {{long, alter(peers(at(Unfit, Stuck, 500), level)), waits}},
+		"a peer without a position runs DDL": {{long, alter(peers(at(Usable, SchemaChange, 0), level)), waits}},
+		"a peer without a position has caught up": {
 			{12 * s, alter(peers(at(Usable, FlowControl, 0), level)), waits},
 			{s, alter(peers(at(Usable, FlowControl, 0), level)), "usable schema-change, unfit stuck W R"},
 		},
