@@ -90,7 +90,7 @@ func (t Task) awaitFenceReports(nodes []string) step.Plan {
 	return t.await(joinLimit, "every node to report its fence options", func(o *state.Observation, c state.Cluster) string {
 		for _, node := range nodes {
 			if _, hasAnswered := o.FenceReports(t.Settings, state.Fencing)[node]; !hasAnswered {
-				return cmp.Or(reasonIf(!c.Node(node).Online, node+" is not online"), state.Service+" does not answer on "+node+"; start it there, or upgrade the package holdfast-cluster")
+				return cmp.Or(reasonIf(!c.Node(node).Online, node+" is not online"), state.Service+" does not answer on "+node+"; start it there")
 			}
 		}
 		return ""
@@ -105,10 +105,8 @@ func (t Task) proveFenceDevices(tester string, targets []string) step.Plan {
 		return step.Decide(func(o *state.Observation) step.Plan {
 			reports := o.FenceReports(t.Settings, state.Fencing)
 			switch r := reports[tester]; {
-			case r == nil && len(t.withSecrets([]string{target})) == 0: // a replacement must not wait for the upgrade of the other nodes
-				return nil
 			case r == nil:
-				return step.Failf("%s has an old holdfast-cluster, which cannot keep the secrets of the fence devices out of the CIB; upgrade the package there, and repeat this command", tester)
+				return step.Failf("%s does not answer on %s; start it there, and repeat this command%s", state.Service, tester, unchanged)
 			case r.Devices[target] != reports[t.Node].Devices[target]:
 				return step.Failf("%s on %s is missing, not valid, or has other fence options for %s than %s; write the same settings on every node, and repeat this command%s", config.File, tester, target, t.Node, unchanged)
 			case tester == target:

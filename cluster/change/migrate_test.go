@@ -12,16 +12,11 @@ import (
 
 const oldValues = "TOLERATED_PAUSE=0\nEARLY_TAKEOVER=no\nALLOW_NON_INNODB=yes\nDRAIN_TIMEOUT=0\n"
 
-// newOldCluster returns a cluster as the last release made it from oldValues. Its nodes now have these settings.
+// newOldCluster returns a cluster with oldValues, whose servers report no views. Its nodes now have these settings.
 func newOldCluster(t *testing.T, settings string) *world {
 	t.Helper()
 	w := newCluster(t, threeNodes, withFences+oldValues)
 	w.totem = plan.Totem(w.settings)
-	for _, id := range []string{state.Galera, state.VIP} {
-		for _, name := range strings.Fields("restart_after release_slow_node max_backlog overwrite_inconsistent fresh_reads tolerated_pause drain_timeout catch_up_timeout early_takeover") {
-			delete(w.resources[id].parameters, name)
-		}
-	}
 	w.onAll(func(m *machine) {
 		m.write(state.OptionFile, regexp.MustCompile(`(?m)^wsrep_notify_cmd.*\n`).ReplaceAllString(m.Read(state.OptionFile), ""))
 		m.startServer()
@@ -106,15 +101,15 @@ func TestMigrateIsInterruptedAfterEachStep(t *testing.T) {
 func TestMigrateStopsBeforeAnyChange(t *testing.T) {
 	t.Parallel()
 	for want, prepare := range map[string]func(*machine){
-		"Holdfast is older on db3":                    func(m *machine) { m.isOlder = true },
-		"db3 has the old holdfast-cluster, or":        func(m *machine) { m.setState(state.Service, "inactive") },
-		"db3 is offline; migrate needs every node":    (*machine).stopPacemaker,
-		"the server is not promoted on db3":           func(m *machine) { m.isBroken = true },
-		"db3 reports no valid":                        func(m *machine) { m.write(config.File, "NODES=") },
-		"different values for ALLOW_NON_INNODB":       func(m *machine) { m.write(config.File, m.settingsText+"ALLOW_NON_INNODB=yes\n") },
-		"shop.log (MyISAM)":                           func(m *machine) { m.hasLocalTable = true },
-		"a node is fenced before TOLERATED_PAUSE=5":   func(m *machine) { m.configure(threeNodes, withFences+"TOKEN=400\nCONSENSUS=300\n") },
-		"restart_after=900, but the settings have no": func(m *machine) { m.resources[state.Galera].parameters["restart_after"] = "900" },
+		"Holdfast is older on db3":                  func(m *machine) { m.isOlder = true },
+		"service does not answer on db3":            func(m *machine) { m.setState(state.Service, "inactive") },
+		"db3 is offline; migrate needs every node":  (*machine).stopPacemaker,
+		"the server is not promoted on db3":         func(m *machine) { m.isBroken = true },
+		"db3 reports no valid":                      func(m *machine) { m.write(config.File, "NODES=") },
+		"different values for ALLOW_NON_INNODB":     func(m *machine) { m.write(config.File, m.settingsText+"ALLOW_NON_INNODB=yes\n") },
+		"shop.log (MyISAM)":                         func(m *machine) { m.hasLocalTable = true },
+		"a node is fenced before TOLERATED_PAUSE=5": func(m *machine) { m.configure(threeNodes, withFences+"TOKEN=400\nCONSENSUS=300\n") },
+		"first install Holdfast 0.3 on all nodes":   func(m *machine) { delete(m.resources[state.Galera].parameters, "fresh_reads") },
 	} {
 		t.Run(want, func(t *testing.T) {
 			t.Parallel()
@@ -135,10 +130,6 @@ func TestBeforeMigrate(t *testing.T) {
 	w.pass(joinLimit)
 	p.fails("Corosync keeps its short timeouts").fails("run: holdfast-cluster migrate")
 	w.expectEvents("push", "")
-
-	w.node("db2").isOlder = true
-	w.do("db1", "setup").fails("Holdfast is older on db2")
-	w.node("db2").isOlder = false
 
 	w.do(threeNodes, "prepare").succeeds()
 	w.do("db1", "restart --all").succeeds()

@@ -99,8 +99,8 @@ func TestAllIsRejected(t *testing.T) {
 		prepare       func(*world)
 		want          string
 	}{
-		{"old program", "upgrade", func(w *world) { w.node("db3").setState(state.Service, "inactive") }, "db3 has the old holdfast-cluster"},
-		{"no service here", "upgrade", func(w *world) { w.node("db1").setState(state.Service, "failed") }, "db1 has the old holdfast-cluster, or holdfast-cluster.service does not run"},
+		{"no service there", "upgrade", func(w *world) { w.node("db3").setState(state.Service, "inactive") }, "holdfast-cluster.service does not answer on db3"},
+		{"no service here", "upgrade", func(w *world) { w.node("db1").setState(state.Service, "failed") }, "holdfast-cluster.service does not answer on db1"},
 		{"offline", "restart", func(w *world) { w.node("db3").switchOff() }, "db3 is offline; --all needs every node"},
 		{"another change", "restart", func(w *world) { w.setTurn("db2", "upgrade") }, "db2 has not finished holdfast-cluster upgrade"},
 		{"missing key", "rekey", func(w *world) { offerSecret(w.node("db2")) }, "/etc/pacemaker/authkey.new is missing on db1 db3"},

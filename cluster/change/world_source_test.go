@@ -110,8 +110,10 @@ func (m *machine) Ask(question string) [][]byte {
 	for _, other := range m.machines {
 		if other != m && m.isOnline() && other.isOnline() && other.units[state.Service].IsActive() {
 			report := plan.Report(other.observe(), state.Question(question))
-			report.CanMigrate, report.CanRefuseWrites = !other.isOlder, !other.lacksSingleWriter
-			report.CanOpenPort = !other.lacksPort
+			report.CanRefuseWrites, report.CanOpenPort = !other.lacksSingleWriter, !other.lacksPort
+			if other.isOlder {
+				report.Judgement = nil
+			}
 			answer, _ := json.Marshal(report)
 			answers = append(answers, answer)
 		}

@@ -4,17 +4,15 @@ import (
 	"cmp"
 	"fmt"
 	"net/netip"
-	"strings"
 
-	"holdfast/cib"
 	"holdfast/cluster/config"
 	"holdfast/cluster/state"
 )
 
 // Conflict returns why the settings cannot be applied as they are, with the remedy, or "".
 func Conflict(s config.Settings, o *state.Observation) string {
-	return cmp.Or(s.PauseConflict(Links(s, o.Corosync())), WrongPrefix(s, o), unusableAddress(s), shortPromotion(s),
-		unwrittenValue(s, o.SavedCIB()))
+	return cmp.Or(skippedMigration(o.SavedCIB()), s.PauseConflict(Links(s, o.Corosync())), WrongPrefix(s, o), unusableAddress(s),
+		shortPromotion(s))
 }
 
 // unusableAddress returns a message for a floating IP that no client can connect to, or "".
@@ -72,28 +70,12 @@ func WrongPrefix(s config.Settings, o *state.Observation) string {
 	return fmt.Sprintf("ADDRESS has no prefix length, and its network does not have the default, %d; set ADDRESS_PREFIX=%d on every node", s.Prefix, longest)
 }
 
-// unwrittenValue returns a message for a value that an operator has set with pcs, and that a default would replace; or "".
-// Earlier releases kept such a value. Only in their configurations does the server lack parameters.
-func unwrittenValue(s config.Settings, c state.CIB) string {
-	const message = "the resource %s has %s, but the settings have no %s, whose default is %s; to keep or replace the value, set %[3]s on every node"
-	server := c.ParametersOf(state.Galera)
-	if server["fresh_reads"] != "" && server["restart_after"] != "" {
+// skippedMigration returns a message for a configuration from before 0.3, or "". The defaults would silently replace the
+// values that an operator has set in it with pcs. The preinst of the packages looks for the same parameter.
+func skippedMigration(c state.CIB) string {
+	if !c.Has(state.Galera) || c.ParametersOf(state.Galera)["fresh_reads"] != "" {
 		return ""
 	}
-	for _, id := range []string{state.Galera, state.VIP} {
-		for _, word := range agentParameters(s, serverParameters+" "+floatingIPParameters) {
-			name, wanted, _ := strings.Cut(word, "=")
-			key, value := strings.ToUpper(name), c.ParametersOf(id)[name]
-			isSame := value == wanted || wanted == "true" && cib.IsTrue(value) || wanted == "false" && !cib.IsTrue(value)
-			if value != "" && !isSame && !s.IsSet(key) {
-				return fmt.Sprintf(message, id, name+"="+value, key, s.Value(key))
-			}
-		}
-	}
-	for _, op := range c.SchedulesOf(state.Galera) {
-		if (op.Action == "stop" || op.Action == "demote") && op.Timeout != seconds(s.StopTimeout) && !s.IsSet("STOP_TIMEOUT") {
-			return fmt.Sprintf(message, state.Galera, "the "+op.Action+" timeout "+formatDuration(op.Timeout), "STOP_TIMEOUT", s.Value("STOP_TIMEOUT"))
-		}
-	}
-	return ""
+	return "the resource galera lacks the parameter fresh_reads, so it has the configuration of Holdfast 0.2; " +
+		"first install Holdfast 0.3 on all nodes, and run its holdfast-cluster migrate"
 }

@@ -11,13 +11,6 @@ import (
 
 func TestConflict(t *testing.T) {
 	routes := func(text string) func(*machine) { return func(m *machine) { m.Print("route list match", text) } }
-	older := func(change func(*machine)) func(*machine) {
-		return func(m *machine) {
-			m.Replace(&m.CIB, statetest.Pairs("fresh_reads=true"), "")
-			change(m)
-		}
-	}
-	longStop := replace(`"stop" interval="0s" timeout="120s"`, `"stop" interval="0s" timeout="900s"`)
 	for _, test := range []struct {
 		name, settings string
 		change         func(*machine)
@@ -28,10 +21,7 @@ func TestConflict(t *testing.T) {
 		{"route over a router", "ADDRESS_PREFIX", routes("192.168.0.0/16 via 10.0.0.1 dev eth0\n"), ""},
 		{"prefix is set", "ADDRESS_PREFIX=32", routes("192.168.205.64/26 dev eth0\n"), ""},
 		{"deleted line", "RESTART_AFTER", parameter("galera", "restart_after=900"), ""},
-		{"value of the operator", "DRAIN_TIMEOUT", older(parameter("vip", "drain_timeout=0")), "the resource vip has drain_timeout=0, but the settings have no DRAIN_TIMEOUT"},
-		{"another spelling", "EARLY_TAKEOVER", older(parameter("vip", "early_takeover=Yes")), ""},
-		{"the line decides", "", older(longStop), ""},
-		{"timeout of the operator", "STOP_TIMEOUT", older(longStop), "the stop timeout 900s"},
+		{"never migrated", "", replace(statetest.Pairs("fresh_reads=true"), ""), "first install Holdfast 0.3 on all nodes"},
 	} {
 		m := statetest.Healthy(t)
 		test.change(m)

@@ -61,11 +61,9 @@ func HasFenceDevice(s config.Settings, c state.CIB, node string, wanted options.
 }
 
 // ConfiguresFenceDevice reports whether the node that joins gets its fence device from the settings. A node in service
-// keeps a device that works. So does a lost node whose secrets are still in the CIB: its replacement must not have to
-// wait until all other nodes are upgraded.
+// keeps a device that works.
 func ConfiguresFenceDevice(s config.Settings, c state.Cluster, node string) bool {
-	isUnmigrated := slices.Contains(c.FenceSecrets(), state.FenceDevice(node)) && HasFenceDevice(s, c.CIB, node, s.FenceOptions(node))
-	return s.HasNode(node) && !isUnmigrated && (!c.Node(node).Online || c.Holder(state.FenceDevice(node)) == "")
+	return s.HasNode(node) && (!c.Node(node).Online || c.Holder(state.FenceDevice(node)) == "")
 }
 
 // WrongFenceOptions returns a message for each mistake in the settings with which Pacemaker would fence a wrong node, or

@@ -68,9 +68,6 @@ func (p *planner) planFloatingIP(id, address string, meta ...string) {
 	} else if p.cib.ParametersOf(id)["nic"] == writerport.Bridge {
 		parameters = append(parameters, "check_link_status=")
 	}
-	if p.cib.ParametersOf(id)["hand_over"] != "" { // of earlier releases; pcs accepts the name only to delete it
-		parameters = append(parameters, "hand_over=")
-	}
 	r := primitive{
 		id:         id,
 		parameters: slices.Concat(parameters, agentParameters(p.Settings, floatingIPParameters), []string{"nic=" + p.Interface}),
@@ -108,7 +105,6 @@ func (p *planner) followServer(resource, attribute string) {
 		p.deleteConstraint(id)
 		p.edit(id, "constraint", "order", "promote", state.GaleraClone, "then", "start", resource, "id="+id, "kind=Optional")
 	}
-	p.deleteConstraint(resource + "-off-unfit") // a CIB keeps this former rule until the next setup
 	p.addRule(resource, "on-fit", "score=1000", attribute, "ne", "true")
 	// RESOURCE-takeover is 1 on the successor, which decides between equal nodes. It is also 1 on the node that has the
 	// address, so that it causes no move, even with the stickiness 1 of a reader address. It is 500 on a node that has

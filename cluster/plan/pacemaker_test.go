@@ -115,7 +115,6 @@ func TestEachDifferenceGivesOnlyItsEdit(t *testing.T) {
 		{"interface", "ADDRESS_INTERFACE=bond0", nil, []string{vip + "... nic=bond0 ..."}},
 		{"interface deleted", "", parameter("vip", "nic=bond0"), []string{vip + "... nic= ..."}},
 		{"address monitor", "ADDRESS_MONITOR=5", nil, []string{vip + "... op monitor interval=5s ..."}},
-		{"parameter of an earlier release", "", parameter("vip", "hand_over=0"), []string{vip + "hand_over= ..."}},
 		{"ignored setting", "HAND_OVER=300", nil, nil},
 		{"no drain", "DRAIN_TIMEOUT=0 CATCH_UP_TIMEOUT=0", nil, []string{vip + "drain_timeout=0 catch_up_timeout=0 ..."}},
 		{"default drain", "DRAIN_TIMEOUT", parameter("vip", "drain_timeout=0"), []string{vip + "drain_timeout=500 ..."}},
@@ -125,7 +124,6 @@ func TestEachDifferenceGivesOnlyItsEdit(t *testing.T) {
 			"constraint location vip rule id=vip-on-successor-rule constraint-id=vip-on-successor score-attribute=vip-takeover defined vip-takeover"}},
 		{"mandatory order", "", replace(` kind="Optional"`, ""),
 			[]string{"constraint delete vip-after-database", "constraint order promote galera-clone then start vip id=vip-after-database kind=Optional"}},
-		{"rule of the first release", "", replace("vip-on-fit", "vip-off-unfit"), []string{"constraint delete vip-off-unfit", "constraint location vip rule ... score=1000 galera-unfit ne true"}},
 
 		{"readers match", readers, threeReaders, nil},
 		{"reader replaced", strings.Replace(readers, ".82", ".84", 1), threeReaders, []string{
@@ -174,7 +172,7 @@ func TestNodeChangeKeepsOtherSettings(t *testing.T) {
 			member(`online="false"`, "")(m)
 			m.CIB = regexp.MustCompile(`(?s)(<primitive id="fence-db4".*?<instance_attributes.*?>).*?(</instance_attributes>)`).
 				ReplaceAllString(m.CIB, `$1<nvpair name="password" value="old"/><nvpair name="pcmk_host_list" value="db4"/>$2`)
-		}, four},
+		}, updated},
 		{"already added from another node", fourNodes, member("", ""), four},
 		{"removed node", "JOIN", member("", ""), []string{"stonith delete fence-db4"}},
 		{"already removed from another node", "JOIN", nil, nil},

@@ -49,12 +49,11 @@ func IsSetUp(s config.Settings, o *state.Observation, c state.Cluster) bool {
 	return OlderNodes(s, o.Reports(state.Health)) == "" && !HasClusterDifferences(s, o, c)
 }
 
-// OlderNodes returns a message if some of the nodes have packages from before migrate, or from before a setting that is in
-// use; or "". Their agents lack some parameters, and have other defaults.
+// OlderNodes returns a message if some of the nodes have packages from before a setting that is in use, or "".
 func OlderNodes(s config.Settings, reports map[string]state.Report) string {
 	older := slices.DeleteFunc(slices.Sorted(maps.Keys(reports)), func(node string) bool {
 		r := reports[node]
-		return r.CanMigrate && (r.CanRefuseWrites || !s.SingleWriter) && (r.CanOpenPort || s.WriterPort == 0)
+		return (r.CanRefuseWrites || !s.SingleWriter) && (r.CanOpenPort || s.WriterPort == 0)
 	})
 	if len(older) == 0 {
 		return ""

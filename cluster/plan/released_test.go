@@ -24,12 +24,14 @@ func readReleased(t *testing.T, file string) string {
 }
 
 // The sample is the configuration that the released commit created from its example. Never change it. It lacks only
-// the parameters that had the default of their agent.
+// the parameters that had the default of their agent. So check finds differences, which only the migrate of 0.3 may end.
 func TestReleasedClusterGetsAllParameters(t *testing.T) {
 	cib, err := state.ParseCIB(readReleased(t, "testdata/released/6fc590d1/cib.xml"))
 	if err != nil {
 		t.Fatal(err)
 	}
+	m := statetest.New(t)
+	m.Write(state.SavedCIBFile, readReleased(t, "testdata/released/6fc590d1/cib.xml"))
 	for _, file := range []string{"cluster.conf", "without-lines.conf"} {
 		s, err := config.Parse(file, readReleased(t, "../config/testdata/released/6fc590d1/"+file), "db1")
 		if err != nil {
@@ -37,9 +39,12 @@ func TestReleasedClusterGetsAllParameters(t *testing.T) {
 		}
 		compare(t, plan.Pacemaker(s, cib), append(forEachNode("stonith update fence-NODE ... password_script=... ssl_insecure=1 ... password= op ..."),
 			"resource update galera ... restart_after=300 release_slow_node=true max_backlog=1024 overwrite_inconsistent=false fresh_reads=true tolerated_pause=5 op ...",
-			"resource update vip ... hand_over= drain_timeout=500 catch_up_timeout=500 early_takeover=true nic= op ...",
+			"resource update vip ... drain_timeout=500 catch_up_timeout=500 early_takeover=true nic= op ...",
 			equalRule,
 		))
+		if got := plan.Conflict(s, m.Observe()); !strings.Contains(got, "first install Holdfast 0.3") {
+			t.Errorf("with %s, the conflict is %q, want the way through 0.3", file, got)
+		}
 	}
 }
 

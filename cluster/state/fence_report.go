@@ -75,7 +75,6 @@ func (o *Observation) fenceReport(s config.Settings, q Question) *FenceReport {
 }
 
 // FenceReports returns the answers by node. That of this node follows from s, because a command can have another file.
-// The answer of a node with an older release is nil.
 func (o *Observation) FenceReports(s config.Settings, q Question) map[string]*FenceReport {
 	return once(o, "fence reports "+string(q), func() map[string]*FenceReport {
 		reports := map[string]*FenceReport{}

@@ -47,7 +47,7 @@ type Report struct {
 	IsChanging  bool     `json:"changing"`   // holdfast-cluster, or a program that it started, has the lock of the node
 	IsBackingUp bool     `json:"backing_up"` // the same for holdfast-backup
 	IsRekeying  bool     `json:"rekeying"`   // the node has a file of rekey
-	CanMigrate  bool     `json:"migrates"`   // false from a release without this command
+	CanMigrate  bool     `json:"migrates"`   // always true; a node of 0.3 requires it
 	Progress    Progress `json:"progress,omitzero"`
 
 	CanRefuseWrites bool `json:"single_writer,omitempty"` // false from a release without SINGLE_WRITER
@@ -56,7 +56,7 @@ type Report struct {
 	Server           *Server              `json:"server,omitempty"`
 	ServerError      string               `json:"server_error,omitempty"`
 	IsServerSilent   bool                 `json:"server_silent,omitempty"` // it is down or hangs; a refused login is no proof of that
-	Addresses        []netip.Addr         `json:"addresses,omitzero"`      // nil from an older release
+	Addresses        []netip.Addr         `json:"addresses,omitzero"`      // nil after an error
 	IsTakeoverSilent bool                 `json:"takeover_silent,omitempty"`
 	Versions         map[string]string    `json:"versions,omitempty"`
 	PendingRestart   string               `json:"pending_restart,omitempty"` // the reason

@@ -343,7 +343,6 @@ func TestVerdict(t *testing.T) {
 		{"prepared, but not restarted", func(m *machine) { m.Touch(state.OptionFile) }, 1, safe, "differs from the settings in the running server of db1;"},
 		{"changed setting", func(m *machine) { m.Write(config.File, statetest.Example("TOLERATED_PAUSE=9")) }, 1, safe, "or run: holdfast-cluster migrate"},
 		{"peer differs", func(m *machine) { m.Peers["db3"].Differences = []string{"wsrep_mode"} }, 1, safe, "differs from the settings in wsrep_mode of db3;"},
-		{"older peer", func(m *machine) { m.Peers["db3"].CanMigrate = false }, 1, safe, "Holdfast is older on db3; upgrade its packages on all nodes, and then run: holdfast-cluster migrate"},
 		{"invalid settings", func(m *machine) { m.Write(config.File, statetest.Example("JOIN=soon")) }, 1, safe, "Warning: JOIN=soon"},
 		{"not encrypted", func(m *machine) {
 			m.Write(config.File, statetest.Example("ENCRYPTION"))

@@ -54,7 +54,7 @@ func windowText(v sla.Verdict) string {
 
 // observerText returns how long a node has measured, and which of its records are missing.
 func (p Printer) observerText(o sla.Observer) string {
-	const silence = "; no answer (the node is off, or its crmbridge is stopped or older)"
+	const silence = "; no answer (the node is off, or its crmbridge is stopped)"
 	text := o.Measured.Round(time.Second).String()
 	switch {
 	case !o.IsSilent:

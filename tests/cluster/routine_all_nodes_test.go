@@ -237,7 +237,7 @@ func testOldAndNewProgram(t *testing.T, f *fixture) {
 		t.Fatal(err)
 	}
 	f.changeNode(t, old, "dpkg --install /var/tmp/old.deb; systemctl stop holdfast-cluster", "systemctl start holdfast-cluster")
-	f.checkError(t, holder, old+" has the old holdfast-cluster", "holdfast-cluster", "upgrade", "--all")
+	f.checkError(t, holder, "holdfast-cluster.service does not answer on "+old, "holdfast-cluster", "upgrade", "--all")
 	f.run(t, old, "systemctl", "start", "holdfast-cluster")
 	f.runRollingChange(t, runOnce, `if [ "$(uname -n)" = `+holder+` ]; then holdfast-cluster upgrade --all; fi`)
 	for _, node := range lab.NodeNames() {

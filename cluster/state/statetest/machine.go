@@ -34,7 +34,7 @@ type Machine struct {
 	Locked            []string
 	Greetings         map[string]string // by "ADDRESS PORT"
 	Peers             map[string]*state.Report
-	IPs               []netip.Addr // of this node; nil lets Pacemaker decide, as for an older release
+	IPs               []netip.Addr // of this node; nil lets Pacemaker decide, as after an error
 	HasSilentCorosync bool
 	ClosedPorts       []string                // each as "FROM TO PORT"
 	Links             map[string]link.Quality // by address; the default is good

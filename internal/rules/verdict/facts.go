@@ -110,7 +110,7 @@ type Report struct {
 	Server           *Server
 	ServerError      string       // why Server is nil
 	IsServerSilent   bool         // it is down or hangs; a refused login is no proof of that
-	Addresses        []netip.Addr // on its interfaces; nil from an older release
+	Addresses        []netip.Addr // on its interfaces; nil if the node could not read them
 	IsTakeoverSilent bool
 	CertificateEnd   time.Time
 	Disks            []findings.Disk

@@ -147,7 +147,7 @@ func powerCutScenarios() []scenario {
 			c.db(2).Role, c.db(2).IsOnline, c.db(2).Report = verdict.Unclean, false, nil // Pacemaker still lists its resources
 			c.db(1).Report.Server.IsPrimary, c.IsQuorate = false, false
 		}, verdict.Critical, "Clients cannot commit on the nodes that db1 reaches: they have no quorum.", "between the nodes", ""},
-		{"an older node may have the lease", func(c *cluster) {
+		{"a node without a report may have the lease", func(c *cluster) {
 			c.lose(2, verdict.Unclean)
 			c.view("db1", "db3")
 			c.vip().Successor, c.db(3).Report = "", nil
@@ -172,7 +172,7 @@ func servingScenarios() []scenario {
 			c.stopService(verdict.Stopped)
 			c.HasDC, c.IsQuorate, c.vip().Refusal = false, false, ""
 		}, verdict.Unknown, doubt + "a machine answers at " + address + ", but no node has reported this address; it moves or this node joins just now, or another machine has it.", "", ""},
-		{"nodes of an older release", func(c *cluster) { c.db(2).Report.Addresses, c.db(3).Report.Addresses = nil, nil }, verdict.OK, on("db2") + safe, "", ""},
+		{"unreadable interfaces", func(c *cluster) { c.db(2).Report.Addresses, c.db(3).Report.Addresses = nil, nil }, verdict.OK, on("db2") + safe, "", ""},
 		{"the attribute is older than the server", func(c *cluster) { c.db(2).Fitness = fitness.Value{Level: fitness.Unfit, Cause: fitness.NonPrimary} },
 			verdict.Warning, on("db2") + safe, "", "db2 is unfit"},
 		{"fencing has failed", func(c *cluster) { c.waitForDB2(); c.db(2).HasFailedFencing = true },
