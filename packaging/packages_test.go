@@ -4,6 +4,7 @@
 package packaging_test
 
 import (
+	"errors"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -85,30 +86,64 @@ func TestNeedrestartSkipsTheCluster(t *testing.T) {
 	}
 }
 
-func TestUpgradeFromOldVersionIsRefused(t *testing.T) {
-	for _, script := range []string{"holdfast-agents.preinst", "holdfast-cluster.preinst"} {
-		for arguments, isRefused := range map[string]bool{
-			"upgrade 0.1.0-1 0.3.0-1": true, "upgrade 0.2.0-1 0.3.0-1": false, "upgrade 0.10.0-1 1.0.0-1": false,
-			"install": false, "install 0.1.0-1 0.3.0-1": false, "abort-upgrade 0.1.0-1": false,
-		} {
-			out, err := exec.CommandContext(t.Context(), "sh", append([]string{"../debian/" + script}, strings.Fields(arguments)...)...).CombinedOutput()
-			if (err != nil) != isRefused || strings.Contains(string(out), "first upgrade all nodes to Holdfast 0.2") != isRefused {
-				t.Errorf("%s %s: %q, %v", script, arguments, out, err)
-			}
+func TestUpgradeGoesThroughTheMigrationOfTheLastRelease(t *testing.T) {
+	t.Parallel()
+	readCIB := func(commit string) string {
+		text, err := os.ReadFile("../cluster/plan/testdata/released/" + commit + "/cib.xml")
+		if err != nil {
+			t.Fatal(err)
 		}
+		return string(text)
+	}
+	old, migrated := readCIB("6fc590d1"), readCIB("1cb452ee")
+	const remedy = "; first install Holdfast 0.3 on all nodes, and run its holdfast-cluster migrate\n"
+	for _, test := range []struct {
+		name, arguments, cib string
+		cause                string // "": the package is installed
+	}{
+		{"0.1", "upgrade 0.1.0-1 0.4.0-1", "", "version 0.1.0-1 is too old for a direct upgrade"},
+		{"0.2", "upgrade 0.2.0-1 0.4.0-1", old, "version 0.2.0-1 is too old for a direct upgrade"},
+		{"0.3 without migrate", "upgrade 0.3.0-1 0.4.0-1", old, "the cluster still has the configuration of Holdfast 0.2"},
+		{"0.3", "upgrade 0.3.0-1 0.4.0-1", migrated, ""},
+		{"0.3 without a cluster", "upgrade 0.3.0-1 0.4.0-1", "", ""},
+		{"0.3 with resources by hand", "upgrade 0.3.0-1 0.4.0-1", strings.ReplaceAll(old, "vip-with-database", "colocation-vip"), ""},
+		{"a later version", "upgrade 0.10.0-1 1.0.0-1", old, ""},
+		{"first installation", "install", "", ""},
+		{"after a removal", "install 0.2.0-1 0.4.0-1", "", ""},
+		{"a later package has failed", "abort-upgrade 0.2.0-1", old, ""},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			t.Parallel()
+			root := t.TempDir()
+			if directory := root + "/var/lib/pacemaker/cib"; test.cib != "" {
+				if err := errors.Join(os.MkdirAll(directory, 0o755), os.WriteFile(directory+"/cib.xml", []byte(test.cib), 0o600)); err != nil {
+					t.Fatal(err)
+				}
+			}
+			for _, name := range []string{"holdfast-agents", "holdfast-backup", "holdfast-cluster", "holdfast-crmbridge"} {
+				want := ""
+				if test.cause != "" {
+					want = name + ": " + test.cause + remedy
+				}
+				if out, err := maintainerScript(t, root, name+".preinst", test.arguments, nil); out != want || (err != nil) != (want != "") {
+					t.Errorf("%v: printed %q, want %q", err, out, want)
+				}
+			}
+		})
 	}
 }
 
 // maintainerScript runs a maintainer script of debian/ as dpkg does, on the system in the directory root; "" for this
 // system. programs maps the name of a program to the shell code that replaces it.
-func maintainerScript(t *testing.T, root, name, action string, programs map[string]string) (string, error) {
+func maintainerScript(t *testing.T, root, name, arguments string, programs map[string]string) (string, error) {
 	t.Helper()
 	bin := t.TempDir()
 	for name, text := range programs {
 		executable.Write(t, filepath.Join(bin, name), "#!/bin/sh\n"+text+"\n")
 	}
-	cmd := exec.CommandContext(t.Context(), "sh", filepath.Join("../debian", name), action)
-	cmd.Env = append(os.Environ(), "DPKG_ROOT="+root, "PATH="+bin+":"+os.Getenv("PATH"))
+	cmd := exec.CommandContext(t.Context(), "sh", append([]string{filepath.Join("../debian", name)}, strings.Fields(arguments)...)...)
+	pkg, _, _ := strings.Cut(name, ".")
+	cmd.Env = append(os.Environ(), "DPKG_MAINTSCRIPT_PACKAGE="+pkg, "DPKG_ROOT="+root, "PATH="+bin+":"+os.Getenv("PATH"))
 	out, err := cmd.CombinedOutput()
 	return string(out), err
 }
