@@ -34,12 +34,12 @@ func testMonthlyReport(t *testing.T, f *fixture) {
 	for _, node := range nodes {
 		f.run(t, node, "sh", "-c", "dpkg --purge --force-depends holdfast-crmbridge; "+vacuumJournal)
 	}
-	install(buildPackagesOf(t, olderCommit, "holdfast-crmbridge")[0], nodes...)
+	install(buildOldCrmbridge(t), nodes...)
 	first := f.recordFailover(t)
 
 	t.Log("db3 still has the released crmbridge")
 	install(f.findPackage(t, "holdfast-crmbridge"), "db1", "db2")
-	f.waitMonth(t, 1, []string{"db3"}, "db1", "db2")
+	f.waitMonth(t, 1, nil, "db1", "db2")
 	install(f.findPackage(t, "holdfast-crmbridge"), "db3")
 	f.recordFailover(t)
 	want := f.waitMonth(t, 2, nil, nodes...)

@@ -5,7 +5,9 @@ package cluster
 import (
 	"context"
 	"fmt"
+	"maps"
 	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -13,12 +15,13 @@ import (
 	"holdfast/cluster/plan"
 	"holdfast/internal/rules/verdict"
 	"holdfast/tests/lab"
+	"holdfast/tests/lab/labd"
 )
 
 const (
 	settingsFile = "/etc/holdfast/cluster.conf"
-	// deleteOldKeys deletes the lines whose absence meant another value in olderCommit.
-	deleteOldKeys = `sed -i -E '/^(HAND_OVER|DRAIN_TIMEOUT|TOLERATED_PAUSE|EARLY_TAKEOVER|ALLOW_NON_INNODB|ENCRYPTION)=/d' ` + settingsFile
+	// withoutStore is for status, which warns if the settings neither name a backup store nor do without one.
+	withoutStore = "sed -i /^BACKUP_STORE=/d " + settingsFile + "; echo BACKUP_STORE=none >>" + settingsFile
 	// printApplied prints the parameters of the agents, Corosync's running token timeout and the mode of the server.
 	printApplied = `for name in galera:tolerated_pause vip:early_takeover vip:drain_timeout; do
 			printf '%s ' "$(crm_resource --resource ${name%:*} --get-parameter ${name#*:} 2>/dev/null)"
@@ -27,45 +30,66 @@ const (
 		mariadb -N -B -e 'SELECT @@wsrep_mode'`
 )
 
-// startOldCluster creates a cluster with the packages of olderCommit, after a script has edited its settings. It then
-// installs the present packages while chaos writes, which must change nothing.
-func startOldCluster(t *testing.T, edit string) *fixture {
+// startOldCluster creates a cluster with the packages of oldCommit and these settings, and starts chaos. The lab ends with
+// the test. The options of the result have the present packages.
+func startOldCluster(t *testing.T, settings map[string]string) *fixture {
 	t.Helper()
 	f := newFixture(t)
 	present := f.options.Debs
 	f.options.State, f.options.Suite = labDirectory(t), os.Getenv("SUITE")
-	f.options.Debs = buildPackagesOf(t, olderCommit, "holdfast-agents", "holdfast-cluster")
-	if err := f.startNodes(t.Context()); err != nil {
-		t.Fatal(err)
-	}
+	f.options.Debs = buildOldPackages(t, "holdfast-agents", "holdfast-cluster")
+	must(t, f.startNodes(t.Context()))
 	f.endWithTest(t)
-	for _, node := range lab.NodeNames() {
-		if err := f.Configure(t.Context(), node, nil); err != nil {
-			t.Fatal(err)
-		}
-		f.run(t, node, "sh", "-ec", edit)
-	}
-	if err := f.createCluster(t.Context(), testWriter{t}); err != nil {
-		t.Fatal(err)
-	}
+	f.options.Debs = present
+	all := clusterSettings()
+	maps.Copy(all, settings)
+	must(t, f.CreateCluster(t.Context(), all, testWriter{t}))
+	must(t, f.prepareCluster(t.Context()))
 	f.client = f.startClient(t)
 	t.Cleanup(func() { f.stopClient(t) })
-	applied, servers := f.run(t, "db1", "sh", "-ec", printApplied), f.serverStartIDs(t)
-	for i, node := range lab.NodeNames() {
-		if err := f.Install(t.Context(), node, present...); err != nil {
-			t.Fatal(err)
-		}
-		if i == 0 {
-			f.checkError(t, node, "Holdfast is older on db2 db3", "holdfast-cluster", "migrate")
-		}
-	}
-	f.checkServersNotRestarted(t, "after the installation", servers)
-	f.checkApplied(t, "after the installation", applied)
-	f.checkError(t, "db2", "run: holdfast-cluster migrate", "holdfast-cluster", "check")
-	if s := f.waitClusterStatus(t, "db3", verdict.Warning, "Clients can commit"); !strings.Contains(fmt.Sprint(s.Warnings), "run: holdfast-cluster migrate") {
-		t.Errorf("status does not name migrate: %q", s.Warnings)
-	}
 	return f
+}
+
+// runMigrate runs the command of the guide on a node.
+func (f *fixture) runMigrate(t *testing.T, node string) {
+	t.Helper()
+	f.checkExit(t, node, 0, findCommands(t, "upgrades.md", "holdfast-cluster migrate"))
+}
+
+// testRollingUpgrade follows the guide from the last release to this one, while chaos writes. It is short enough for make test,
+// so it measures no planned move: holdfast-upgrade compares the interruptions with one.
+func testRollingUpgrade(t *testing.T) {
+	const directory = "/var/tmp/new"
+	f := startOldCluster(t, nil)
+	holder, others := f.holder(t)
+	begin := time.Now()
+	for i, node := range append(others, holder) {
+		for _, deb := range f.options.Debs {
+			must(t, f.CopyToNode(t.Context(), node, deb, filepath.Join(directory, filepath.Base(deb))))
+		}
+		f.checkExit(t, node, 0, "cd "+directory+"\n"+findCommands(t, "upgrades.md", "./holdfast-*.deb"))
+		f.waitHealthy(t, node)
+		if i == 0 {
+			f.checkExit(t, node, 1, "holdfast-cluster migrate", "Holdfast is older on ")
+		}
+		for _, observer := range []string{node, holder} { // each release reads the reports of the other one
+			waitUntil(t, f.timeout, "a cluster without a risk in the status on "+observer, func(ctx context.Context) (string, bool) {
+				out, _ := f.Exec(ctx, observer, "holdfast-cluster", "status") // it warns until migrate has run
+				return out, strings.Contains(out, "would survive")
+			})
+		}
+	}
+	f.checkInterruptionAgainst(t, "during the upgrade", begin, 1, maxSingleFailure, "slow failover")
+
+	f.runOnEachNode(t, withoutStore+"; "+withoutPackageLists)
+	begin = time.Now()
+	f.runMigrate(t, holder)
+	f.checkInterruptionAgainst(t, "during migrate", begin, 1, maxSingleFailure, "slow failover")
+	f.waitOneWriter(t)
+	f.checkIDs(t, lab.NodeNames()...)
+	f.checkNoFailedActions(t)
+	f.waitClusterStatus(t, holder, verdict.OK, "would survive")
+	f.checkExit(t, holder, 0, "holdfast-cluster check")
 }
 
 func (f *fixture) checkApplied(t *testing.T, when, want string) {
@@ -77,17 +101,13 @@ func (f *fixture) checkApplied(t *testing.T, when, want string) {
 	}
 }
 
-// checkMigration runs the last steps of the changelog while chaos writes. Afterwards nothing may be left to do.
-func (f *fixture) checkMigration(t *testing.T, migrate func(commands string)) {
+// checkMigration migrates the upgraded cluster while chaos writes. Afterwards nothing may be left to do.
+func (f *fixture) checkMigration(t *testing.T, migrate func()) {
 	t.Helper()
-	const changelog = "../CHANGELOG.md"
-	if err := f.runOnAllNodes(t.Context(), "sh", "-ec", findCommands(t, changelog, "/^HAND_OVER=/d")); err != nil {
-		t.Fatal(err)
-	}
-	f.runOnEachNode(t, "sed -i /^BACKUP_STORE=/d "+settingsFile+"; echo BACKUP_STORE=none >>"+settingsFile)
+	f.runOnEachNode(t, withoutStore)
 	f.measurePlannedMove(t)
 	begin := time.Now()
-	migrate(findCommands(t, changelog, "holdfast-cluster migrate"))
+	migrate()
 	f.checkInterruption(t, "during migrate", begin, 1)
 	f.waitOneWriter(t)
 	f.checkIDs(t, lab.NodeNames()...)
@@ -100,52 +120,58 @@ func (f *fixture) checkMigration(t *testing.T, migrate func(commands string)) {
 	if !strings.Contains(found, "the cluster has the configuration of the settings") || strings.Contains(found, "holdfast-cluster migrate") {
 		t.Errorf("check finds that the cluster is not migrated:\n%s", found)
 	}
-	if cib := f.run(t, "db1", "cibadmin", "--query", "--scope", "resources"); strings.Contains(cib, `name="password"`) || strings.Contains(cib, "hand_over") {
-		t.Errorf("the resources still have a password or hand_over:\n%s", cib)
-	}
 }
 
-// testMigrateAbsentKeys migrates a cluster whose settings lack the keys that have got another default. A table that is not
-// replicated first stops the command, and then it is killed.
-func testMigrateAbsentKeys(t *testing.T) {
-	f := startOldCluster(t, deleteOldKeys)
-	if err := f.runOnAllNodes(t.Context(), "sed", "-i", "-E", "/^(TOKEN|CONSENSUS|LINK_TIMEOUT)=/d", settingsFile); err != nil { // of a busy machine
-		t.Fatal(err)
-	}
-	before := f.run(t, "db1", "sh", "-ec", printApplied)
-	f.runSQL(t, "db1", "CREATE TABLE app.visits (id INT PRIMARY KEY) ENGINE=MyISAM; INSERT INTO app.visits VALUES (1)")
-	f.checkError(t, "db2", "app.visits (MyISAM)", "holdfast-cluster", "migrate")
-	f.checkError(t, "db2", "run: holdfast-cluster migrate", "holdfast-cluster", "setup")
-	f.checkApplied(t, "after the refusals", before)
-	t.Log(f.runWithTimeout(t, 2*defaultTimeout, "db2", "holdfast-cluster", "convert"))
-	f.runAction(t, "db2", true, "migrate", "--dry-run")
-	f.checkMigration(t, func(commands string) {
-		f.run(t, "db2", "systemd-run", "--unit=first-migrate", "holdfast-cluster", "migrate")
-		waitUntil(t, 2*defaultTimeout, "the first standby", func(ctx context.Context) (string, bool) {
-			out, _ := f.Exec(ctx, "db2", "journalctl", "--unit=first-migrate", "--output=cat")
-			return out, strings.Contains(out, "is in standby")
-		})
-		if err := f.runOnAllNodes(t.Context(), "sh", "-c", "systemctl kill --signal=KILL first-migrate; systemctl kill --signal=KILL --kill-who=main holdfast-change"); err != nil {
-			t.Fatal(err)
-		}
-		t.Log(f.runWithTimeout(t, 4*defaultTimeout, "db3", "sh", "-ec", commands))
+// testMigrateOldValues upgrades a cluster whose settings do without the pause, the takeover, the encryption and the rule for
+// InnoDB. Its first migrate is killed, and keeps these values. Then the cluster gets the defaults, and a backup store.
+func testMigrateOldValues(t *testing.T) {
+	f := startOldCluster(t, map[string]string{
+		"DRAIN_TIMEOUT": "0", "TOLERATED_PAUSE": "0", "EARLY_TAKEOVER": "no", "ALLOW_NON_INNODB": "yes", "ENCRYPTION": "no",
+		"TOKEN": "1200", "CONSENSUS": "1500", // together longer than the SUSPECT_TIMEOUT of a busy machine
 	})
-	f.checkApplied(t, "after migrate", "5 true 500 1000 "+plan.Mode)
+	f.runSQL(t, "db1", "CREATE TABLE app.visits (id INT PRIMARY KEY) ENGINE=MyISAM")
+	applied, servers := f.run(t, "db1", "sh", "-ec", printApplied), f.serverStartIDs(t)
 	for _, node := range lab.NodeNames() {
-		if rows := f.runSQL(t, node, "SELECT COUNT(*) FROM app.visits"); rows != "1" {
-			t.Errorf("%s has %s rows of the converted table, want 1", node, rows)
-		}
+		must(t, f.Install(t.Context(), node, f.options.Debs...))
+	}
+	f.checkServersNotRestarted(t, "after the installation", servers)
+	f.checkApplied(t, "after the installation", applied)
+	f.checkError(t, "db2", "run: holdfast-cluster migrate", "holdfast-cluster", "check")
+	s := f.waitClusterStatus(t, "db3", verdict.Warning, "Clients can commit")
+	if !strings.Contains(fmt.Sprint(s.Warnings), "run: holdfast-cluster migrate") {
+		t.Errorf("status does not name migrate: %q", s.Warnings)
+	}
+	f.checkMigration(t, func() { f.killMigrate(t, "db2"); f.runMigrate(t, "db3") })
+	f.checkApplied(t, "after migrate", applied)
+	f.runSQL(t, "db1", "INSERT INTO app.visits VALUES (1)")
+
+	t.Log("the settings get their defaults")
+	f.runOnEachNode(t, "sed -i -E '/^(DRAIN_TIMEOUT|TOLERATED_PAUSE|EARLY_TAKEOVER|ALLOW_NON_INNODB|TOKEN|CONSENSUS|LINK_TIMEOUT)=/d' "+
+		settingsFile)
+	f.checkError(t, "db2", "app.visits (MyISAM)", "holdfast-cluster", "migrate")
+	f.checkApplied(t, "after the refusal", applied)
+	t.Log(f.runWithTimeout(t, 2*defaultTimeout, "db2", "holdfast-cluster", "convert"))
+	for _, node := range lab.NodeNames() {
+		must(t, f.Install(t.Context(), node, f.findPackage(t, "holdfast-backup")))
+	}
+	f.runOnEachNode(t, "sed -i /^BACKUP_/d "+settingsFile+
+		`; printf '%s\n' BACKUP_STORE=`+labd.SharedDirectory+"/store BACKUP_PASSWORD=lab-only >>"+settingsFile)
+	f.checkExit(t, "db2", 0, "holdfast-cluster migrate", `backup \S+ is proven`)
+	f.checkApplied(t, "with the defaults", "5 true 500 1000 "+plan.Mode)
+	f.checkEverywhere(t, "SELECT COUNT(*) FROM app.visits", "1")
+	for _, node := range lab.NodeNames() {
 		f.checkError(t, node, "ERROR 4165", "mariadb", "-e", "CREATE TABLE app.other (id INT PRIMARY KEY) ENGINE=MyISAM")
 	}
 }
 
-// testMigrateOldValues migrates a cluster whose settings have the old defaults written down. They keep their meaning.
-func testMigrateOldValues(t *testing.T) {
-	f := startOldCluster(t, deleteOldKeys+
-		`; printf '%s\n' HAND_OVER=30 DRAIN_TIMEOUT=0 TOLERATED_PAUSE=0 EARLY_TAKEOVER=no ALLOW_NON_INNODB=yes ENCRYPTION=no >>`+settingsFile)
-	token := strings.TrimSpace(f.run(t, "db1", "sh", "-ec", printApplied)) // the rest is not set
-	f.runSQL(t, "db1", "CREATE TABLE app.visits (id INT PRIMARY KEY) ENGINE=MyISAM")
-	f.checkMigration(t, func(commands string) { t.Log(f.runWithTimeout(t, 4*defaultTimeout, "db2", "sh", "-ec", commands)) })
-	f.checkApplied(t, "after migrate", "0 false 0 "+token)
-	f.runSQL(t, "db1", "INSERT INTO app.visits VALUES (1)")
+// killMigrate starts migrate on a node, and kills it on all nodes when the first one is in standby.
+func (f *fixture) killMigrate(t *testing.T, node string) {
+	t.Helper()
+	f.run(t, node, "systemd-run", "--unit=first-migrate", "holdfast-cluster", "migrate")
+	waitUntil(t, 2*defaultTimeout, "the first standby", func(ctx context.Context) (string, bool) {
+		out, _ := f.Exec(ctx, node, "journalctl", "--unit=first-migrate", "--output=cat")
+		return out, strings.Contains(out, "is in standby")
+	})
+	const kill = "systemctl kill --signal=KILL first-migrate; systemctl kill --signal=KILL --kill-who=main holdfast-change"
+	must(t, f.runOnAllNodes(t.Context(), "sh", "-c", kill))
 }

@@ -3,10 +3,8 @@
 package cluster
 
 import (
-	"context"
 	"os"
 	"slices"
-	"strings"
 	"testing"
 
 	"holdfast/internal/rules/verdict"
@@ -103,35 +101,4 @@ func (f *fixture) testRestoreIntoNewCluster(t *testing.T) {
 	if got := f.runSQL(t, "db1", "SELECT id FROM shop.t"); got != "42" {
 		t.Errorf("the restored table has %q, want 42", got)
 	}
-}
-
-// testOldClusterGetsSizes upgrades the packages of a released cluster, which must change no server. The commands that
-// check names then apply the sizes and the binary logs, while a client writes.
-func testOldClusterGetsSizes(t *testing.T) {
-	f := startOldCluster(t, withoutPackageLists+`; printf '[mariadbd]\nmax-connections = 333\n' >/etc/mysql/mariadb.conf.d/60-local.cnf`)
-	f.checkEverywhere(t, printSizes, "128 96 256 333 2000")
-	const remedy = "; run holdfast-cluster prepare on every node, and then on one: holdfast-cluster restart --all"
-	f.checkExit(t, "db1", 1, "holdfast-cluster check", "WRONG +memory +the buffer pool has 128 MB, but this machine suits 512 MB.*"+remedy,
-		"WRONG +logs +the server writes no binary logs.*"+remedy, "WARN +zones", "WARN +backup", "WARN +metrics")
-	f.runOnEachNode(t, "holdfast-cluster prepare")
-	f.checkExit(t, "db1", 0, "holdfast-cluster restart --all")
-	f.checkEverywhere(t, printSizes, "512 96 256 333 2000")
-	f.checkEverywhere(t, "SELECT @@log_bin", "1")
-	checkMatches(t, f.runCheck(t.Context(), "db1"), "ok +memory", "ok +logs", "ok +data")
-
-	packages := []string{f.findPackage(t, "holdfast-backup"), f.findPackage(t, "holdfast-crmbridge")}
-	for _, node := range lab.NodeNames() {
-		if err := f.Install(t.Context(), node, packages...); err != nil {
-			t.Fatal(err)
-		}
-	}
-	f.runOnEachNode(t, `printf '%s\n' BACKUP_STORE=`+labd.SharedDirectory+`/store BACKUP_PASSWORD=lab-only >>`+settingsFile)
-	f.checkExit(t, "db2", 0, "holdfast-cluster migrate", `backup \S+ is proven`)
-	f.runWithTimeout(t, 2*defaultTimeout, "db1", "bash", "-eo", "pipefail", "-c", findCommands(t, "handbook.md", "mariadb-tzinfo-to-sql"))
-	waitUntil(t, defaultTimeout, "check to find all that production needs", func(ctx context.Context) (string, bool) {
-		out := f.runCheck(ctx, "db3")
-		return out, !slices.ContainsFunc([]string{"memory", "logs", "zones", "backup", "metrics"}, func(subject string) bool {
-			return !strings.Contains(out, "ok     "+subject)
-		})
-	})
 }

@@ -5,21 +5,20 @@ package cluster
 import (
 	"context"
 	"encoding/json"
+	"os"
 	"os/exec"
 	"path/filepath"
+	"sync"
 	"testing"
 	"time"
 
 	"holdfast/crmbridge/report"
 	"holdfast/tests/lab"
+	"holdfast/tests/lab/image"
 )
 
-const (
-	// oldCommit is the commit of the last release, from which the tests upgrade.
-	oldCommit = "1cb452ee"
-	// olderCommit is that of 0.2. Its settings have other defaults, and its crmbridge keeps no files.
-	olderCommit = "6fc590d1"
-)
+// oldCommit is the commit of the last release, from which the tests upgrade.
+const oldCommit = "1cb452ee"
 
 // upgradeCases upgrade the packages of this project.
 func upgradeCases() []routineCase {
@@ -35,48 +34,43 @@ func upgradeCases() []routineCase {
 	}
 }
 
-// buildOldPackages returns the paths of some packages of oldCommit.
+// buildOldPackages returns the paths of holdfast-agents or holdfast-cluster of oldCommit. Their build profile omits the other programs.
 func buildOldPackages(t *testing.T, names ...string) []string {
 	t.Helper()
-	return buildPackagesOf(t, oldCommit, names...)
+	return buildOldProfile(t, "pkg.holdfast.demo", names...)
 }
 
-// buildPackagesOf builds the packages of a commit in build, unless they are there, and returns
-// the paths of those with these names.
-func buildPackagesOf(t *testing.T, commit string, names ...string) []string {
+// buildOldCrmbridge returns the path of holdfast-crmbridge of oldCommit. Each profile omits the source package.
+func buildOldCrmbridge(t *testing.T) string {
 	t.Helper()
-	buildDirLock.Lock()
-	defer buildDirLock.Unlock()
-	out, err := filepath.Abs("../../build/deb-" + commit)
-	if err != nil {
-		t.Fatal(err)
-	}
-	find := func() []string {
-		var debs []string
-		for _, name := range names {
-			found, _ := filepath.Glob(filepath.Join(out, name+"_*.deb"))
-			debs = append(debs, found...)
-		}
-		return debs
-	}
-	if debs := find(); len(debs) == len(names) {
-		return debs
-	}
-	source := filepath.Join(t.TempDir(), "holdfast")
-	t.Cleanup(func() { // it fails if the worktree was not created
-		_ = exec.Command("git", "worktree", "remove", "--force", source).Run()
-	})
-	for _, command := range [][]string{
-		{"git", "worktree", "add", "--detach", source, commit},
-		{filepath.Join(source, "packaging/build-deb"), out},
-	} {
-		if output, err := exec.CommandContext(t.Context(), command[0], command[1:]...).CombinedOutput(); err != nil {
-			t.Fatalf("build the packages of %s, which needs the whole history of the repository: %v\n%s", commit, err, output)
+	return buildOldProfile(t, "nocheck", "holdfast-crmbridge")[0]
+}
+
+// oldBuildLock protects the packages of oldCommit, which all labs use.
+var oldBuildLock sync.Mutex
+
+// buildOldProfile builds the packages of oldCommit with a build profile, unless the cache has them, and returns the paths of
+// those with these names.
+func buildOldProfile(t *testing.T, profile string, names ...string) (debs []string) {
+	t.Helper()
+	oldBuildLock.Lock()
+	defer oldBuildLock.Unlock()
+	out := filepath.Join(image.CacheDir, "deb-"+oldCommit+"-"+profile)
+	if _, err := os.Stat(filepath.Join(out, "built-from")); err != nil { // build-deb writes this file last
+		build := exec.CommandContext(t.Context(), "sh", "-ec", `git clone --quiet --shared --no-checkout ../.. "$1"
+			git -C "$1" checkout --quiet --detach "$0"; "$1/packaging/build-deb" "$2"`, oldCommit, t.TempDir(), out)
+		build.Env = append(os.Environ(), "DEB_BUILD_PROFILES="+profile, "DEB_BUILD_OPTIONS=nocheck noautodbgsym",
+			"DPKG_DEB_COMPRESSOR_TYPE=gzip", "DPKG_DEB_COMPRESSOR_LEVEL=1")
+		if output, err := build.CombinedOutput(); err != nil {
+			t.Fatalf("build the packages of %s, which needs the whole history of the repository: %v\n%s", oldCommit, err, output)
 		}
 	}
-	debs := find()
-	if len(debs) != len(names) {
-		t.Fatalf("the build of %s has the packages %v, want %v", commit, debs, names)
+	for _, name := range names {
+		found, err := filepath.Glob(filepath.Join(out, name+"_*.deb"))
+		if err != nil || len(found) != 1 {
+			t.Fatalf("%s has %d packages %s, want 1 (%v); delete the directory", out, len(found), name, err)
+		}
+		debs = append(debs, found[0])
 	}
 	return debs
 }
@@ -177,7 +171,7 @@ func testHoldfastUpgrade(t *testing.T, f *fixture) {
 			t.Fatal(err)
 		}
 	})
-	f.checkMigration(t, func(commands string) { t.Log(f.runWithTimeout(t, 4*defaultTimeout, "db1", "sh", "-ec", commands)) })
+	f.checkMigration(t, func() { f.runMigrate(t, "db1") })
 	f.measurePlannedMove(t)
 	checkUpgrade("after the commands of the guide", func(holder string, others []string) {
 		for _, node := range append(others, holder) {
@@ -195,7 +189,7 @@ func testCrmbridgeUpgrade(t *testing.T, f *fixture) {
 		t.Fatal(err)
 	}
 	var records []record
-	for _, deb := range append(buildOldPackages(t, "holdfast-crmbridge"), f.findPackage(t, "holdfast-crmbridge")) {
+	for _, deb := range []string{buildOldCrmbridge(t), f.findPackage(t, "holdfast-crmbridge")} {
 		if err := f.Install(t.Context(), node, deb); err != nil {
 			t.Fatal(err)
 		}
