@@ -125,7 +125,7 @@ func (t Task) requireAllNodes(o *state.Observation, c state.Cluster) step.Plan {
 		if _, hasAnswered := reports[node]; !c.Node(node).Online {
 			return step.Failf("%s is offline; %s needs every node, so start Pacemaker there, or replace or remove the node", node, cmp.Or(reasonIf(t.Action == "migrate", t.Action), "--all"))
 		} else if !hasAnswered || node == t.Node && !o.Unit(state.Service).IsActive() {
-			return step.Failf("%s does not answer on %s; start it there, and repeat this command", state.Service, node)
+			return step.Failf("holdfast-cluster.service does not answer on %s; start it there, and repeat this command", node)
 		}
 	}
 	// A node that has finished rekey has no file any more. It can finish only when all nodes use the new authority.

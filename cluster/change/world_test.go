@@ -157,7 +157,7 @@ func newCluster(t *testing.T, nodes, settings string) *world {
 	w := newMachines(t, nodes, settings)
 	w.members, w.hasProxyObjects = w.settings.Names(), true
 	// The other resources make each observation slower, and only a change of the nodes reads them.
-	w.resources[state.Galera] = &resource{}
+	w.resources[state.Galera] = &resource{parameters: map[string]string{"fresh_reads": "true"}, meta: map[string]string{}}
 	if w.settings.HasFencing() {
 		for _, edit := range plan.Pacemaker(w.settings, state.CIB{}) {
 			w.edit(edit.Args)
