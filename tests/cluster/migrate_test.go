@@ -56,9 +56,9 @@ func (f *fixture) runMigrate(t *testing.T, node string) {
 	f.checkExit(t, node, 0, findCommands(t, "upgrades.md", "holdfast-cluster migrate"))
 }
 
-// testRollingUpgrade follows the guide from the last release to this one, while chaos writes. It is short enough for make test,
-// so it measures no planned move: holdfast-upgrade compares the interruptions with one.
-func testRollingUpgrade(t *testing.T) {
+// testUpgradeFromLastRelease follows the guide from the last release to this one, while chaos writes. To be short enough for
+// make test, it measures no planned move: holdfast-upgrade compares the interruptions with one.
+func testUpgradeFromLastRelease(t *testing.T) {
 	const directory = "/var/tmp/new"
 	f := startOldCluster(t, nil)
 	holder, others := f.holder(t)

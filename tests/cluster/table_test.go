@@ -26,7 +26,7 @@ func table() []row {
 		// It needs no copy of the new cluster, so it runs while the first test creates that cluster.
 		scenario("other-release", quick, testOtherRelease),
 		scenario("backup-restore", quick, testBackupAndRestore),
-		scenario("rolling-upgrade", long, testRollingUpgrade),
+		scenario("last-release", long, testUpgradeFromLastRelease),
 		scenario("mixed-faults", long, testMixedFaults),
 		scenario("migrate-old-values", long, testMigrateOldValues),
 		scenario("routed", long, testRouted),
