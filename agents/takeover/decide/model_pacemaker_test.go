@@ -112,7 +112,7 @@ func (m *model) act() {
 		m.starts++
 		n := m.node(target)
 		m.cib.holder = Holder{Node: target, Server: n.server.Name, Start: fmt.Sprint(m.starts)}
-		if n.address == Leased || n.isEarlierRelease || !m.hasRival(n) {
+		if n.address == Leased || n.lacksService || !m.hasRival(n) {
 			n.address = Started
 		} else {
 			n.address = Waiting

@@ -36,7 +36,7 @@ type modelCIB struct {
 type modelNode struct {
 	name                  string
 	isOff                 bool
-	isEarlierRelease      bool
+	lacksService          bool
 	isRunning, isPrimary  bool       // the server
 	missed                int        // primary views without the server
 	view                  []string   // its last primary view, as in gvwstate.dat
@@ -55,11 +55,11 @@ type modelNode struct {
 }
 
 // newModel returns a calm cluster with the floating IP on db1, whose successor is db2.
-func newModel(size int, earlierRelease ...string) *model {
+func newModel(size int, withoutService ...string) *model {
 	m := &model{cib: modelCIB{scores: map[string]int{}, banned: map[string]bool{}}}
 	for i := range size {
 		name := fmt.Sprint("db", i+1)
-		m.nodes = append(m.nodes, &modelNode{name: name, isRunning: true, isEarlierRelease: slices.Contains(earlierRelease, name)})
+		m.nodes = append(m.nodes, &modelNode{name: name, isRunning: true, lacksService: slices.Contains(withoutService, name)})
 	}
 	m.formView(m.nodes...)
 	m.settle()
@@ -76,7 +76,7 @@ func (m *model) log(format string, args ...any) {
 
 // notify runs wsrep_notify_cmd on a node.
 func (m *model) notify(n *modelNode, primary string, members []string) {
-	if n.isEarlierRelease {
+	if n.lacksService {
 		return
 	}
 	var list []string
@@ -177,7 +177,7 @@ func (m *model) rejoin(n *modelNode) {
 }
 
 func (m *model) kill(n *modelNode) {
-	if n.isRunning && !n.isEarlierRelease {
+	if n.isRunning && !n.lacksService {
 		n.server.State = Ended
 		m.step(n)
 		n.server.State = Unknown
@@ -187,7 +187,7 @@ func (m *model) kill(n *modelNode) {
 }
 
 func (m *model) powerOff(n *modelNode) {
-	*n = modelNode{name: n.name, isOff: true, isEarlierRelease: n.isEarlierRelease, isPrimary: n.isPrimary, isLost: n.isLost}
+	*n = modelNode{name: n.name, isOff: true, lacksService: n.lacksService, isPrimary: n.isPrimary, isLost: n.isLost}
 	m.isStalled = true
 	m.exclude(n)
 }
@@ -233,7 +233,7 @@ func (m *model) observe(n *modelNode) Observation {
 
 // step runs one decision of the service of a node, and the action of the agent.
 func (m *model) step(n *modelNode) {
-	if n.isOff || n.isEarlierRelease {
+	if n.isOff || n.lacksService {
 		return
 	}
 	var action Action

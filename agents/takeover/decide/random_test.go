@@ -15,14 +15,14 @@ func TestRandomEvents(t *testing.T) {
 	leases := 0
 	for seed := range uint64(3000) {
 		r := rand.New(rand.NewPCG(seed, 0))
-		earlierRelease := []string{"", "", "", "db1", "db2", "db3"}[r.IntN(6)]
-		m := newModel(3+2*r.IntN(2), earlierRelease)
+		withoutService := []string{"", "", "", "db1", "db2", "db3"}[r.IntN(6)]
+		m := newModel(3+2*r.IntN(2), withoutService)
 		fail := func(problem string) {
 			t.Fatalf("seed %d: %s; the address is on %q, and Pacemaker names %q\n%s", seed, problem, m.addresses(), m.cib.holder.Node, strings.Join(m.history, "\n"))
 		}
 		for range 40 {
 			m.run(events[r.IntN(len(events))], m.nodes[r.IntN(len(m.nodes))].name)
-			if writers := m.writers(); len(writers) > 1 && earlierRelease == "" {
+			if writers := m.writers(); len(writers) > 1 && withoutService == "" {
 				fail(strings.Join(writers, " and ") + " commit")
 			}
 			for _, n := range m.nodes {

@@ -66,7 +66,7 @@ func TestScenarios(t *testing.T) {
 	for _, s := range []struct {
 		name           string
 		size           int
-		earlierRelease string
+		withoutService string
 		script         string
 	}{
 		{"power cut of the holder", 3, "", "power-off db1; = db2*; settle; = db2*; resume; settle; = db2; starts 1"},
@@ -106,7 +106,7 @@ func TestScenarios(t *testing.T) {
 		{"holder has no service", 3, "db1", "power-off db1; settle; = ; resume; settle; = db2"},
 		{"successor has no service", 3, "db2", "ban db3; settle; stall; exclude db1; notice db1; = ; rejoin db1; = db1"},
 	} {
-		t.Run(s.name, func(t *testing.T) { play(t, newModel(s.size, s.earlierRelease), s.script) })
+		t.Run(s.name, func(t *testing.T) { play(t, newModel(s.size, s.withoutService), s.script) })
 	}
 }
 
