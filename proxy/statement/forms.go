@@ -240,7 +240,7 @@ func (p *parser) parseSource() Kind {
 	if p.token.typ == userVariable {
 		source = p.mode.Constants[p.variableName(p.token)]
 	}
-	l := lexer{sql: []byte(source), mode: p.mode}
+	l := newLexer([]byte(source), p.mode)
 	isOneString := l.next().typ == text && l.isDone() && !strings.Contains(source, `\`)
 	if p.advance(); !isOneString || p.token.typ != end && !p.is("USING") || p.mode.isInSource {
 		return p.unknown()

@@ -5,11 +5,11 @@ import "strings"
 // Outline returns the beginning of the first statement for a log: without its comments, and with a question mark for each value.
 func Outline(sql []byte, mode Mode) string {
 	const longest = 200
-	l := lexer{sql: sql, mode: mode}
+	l := newLexer(sql, mode)
 	var outline strings.Builder
 	for last := 0; !l.isDone() && outline.Len() < longest; {
 		t := l.next()
-		if l.isUnsure || t.typ == end { // the rest may be a value
+		if l.IsUnsure || t.typ == end { // the rest may be a value
 			break
 		}
 		if t.start > last && outline.Len() > 0 {

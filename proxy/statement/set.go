@@ -140,13 +140,13 @@ func (p *parser) parseUserVariable() Kind {
 		return p.unknown()
 	}
 	value := parser{lexer: p.lexer, token: p.token, buffer: p.buffer, length: p.length, isQuiet: true}
-	start, stop, isConstant := p.token.start, p.token.start, !p.inComment
+	start, stop, isConstant := p.token.start, p.token.start, !p.InComment
 	for ; isConstant && !value.isAfterValue(); value.advance() {
 		isNumber := value.token.typ == word && !value.isName() || value.isSymbol('-') || value.isSymbol('.')
 		isConstant, stop = isNumber || value.token.typ == text || value.isAny("NULL", "TRUE", "FALSE"), value.token.end
 	}
 	kind := p.parseValue()
-	if !isConstant || p.inComment || stop-start > MaxConstants {
+	if !isConstant || p.InComment || stop-start > MaxConstants {
 		delete(p.Constants, name)
 		p.acquire(UserVariable, name)
 		return kind

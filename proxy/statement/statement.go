@@ -112,7 +112,7 @@ func (s *Statement) Has(t Trait) bool { return s.Traits&t != 0 }
 
 // Classify returns what the text of a query shows.
 func Classify(sql []byte, mode Mode) Statement {
-	p := parser{lexer: lexer{sql: sql, mode: mode}}
+	p := parser{lexer: newLexer(sql, mode)}
 	var first Statement
 	count, firstEnd, semicolons := 0, 0, 0
 	for !p.isDone() {
@@ -130,7 +130,7 @@ func Classify(sql []byte, mode Mode) Statement {
 		}
 		p.join(first.Kind, kind)
 	}
-	p.isUnsure = p.isUnsure || p.inComment // it is not closed
+	p.IsUnsure = p.IsUnsure || p.InComment // it is not closed
 	s := p.finish()
 	switch {
 	case count > 1:
@@ -162,12 +162,12 @@ func (p *parser) join(first, kind Kind) {
 		p.Kind = Once
 	}
 	// Later statements are read with the new settings.
-	p.isUnsure = p.isUnsure || p.Has(SetsVariables) && hasByteThatDependsOnSettings(p.sql)
+	p.IsUnsure = p.IsUnsure || p.Has(SetsVariables) && hasByteThatDependsOnSettings(p.sql)
 }
 
 func (p *parser) finish() Statement {
 	s := p.Statement
-	if p.isUnsure {
+	if p.IsUnsure {
 		s.Traits |= Unknown
 	}
 	if s.Has(Unknown) {

@@ -12,6 +12,7 @@ func TestSplit(t *testing.T) {
 		{"", "SELECT `a``b`.c, 'it\\'s' # d\n\"e\" -- f\n1--2", "w:SELECT n:`a``b` s:. w:c s:, t:'it\\'s' t:\"e\" w:1 s:- s:- w:2"},
 		{"", "@a.b c @@d `e`@f", "s:@ v:a v:. v:b w:c s:@ s:@ v:d n:`e` s:@ v:f"},
 		{"", "/*!40101 a */ /*!80016 b */ /*M!100301 c*/ /*M!999999 d */ /* e */ */", "w:a w:c s:* s:/"},
+		{"", "/*!40101 a /*!80016 b */ c */ d --\x7fe", "w:a w:c w:d"},
 		{"ANSI_QUOTES", `"a\" [b]`, `n:"a\" s:[ w:b s:]`},
 		{"MSSQL,NO_BACKSLASH_ESCAPES", `[a]]b] '\' 'c`, `n:[a]]b] t:'\' t:'c`},
 	} {
