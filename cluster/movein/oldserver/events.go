@@ -1,16 +1,17 @@
 package oldserver
 
 import (
-	"bytes"
 	"encoding/base64"
 	"encoding/binary"
 	"errors"
 	"fmt"
 	"hash/crc32"
 	"slices"
+	"strings"
 	"time"
 
 	"holdfast/internal/base/sqltext"
+	"holdfast/internal/system/binlog"
 )
 
 // Kind says what an event asks of a follower.
@@ -34,20 +35,13 @@ type Event struct {
 	Time  time.Time
 	SQL   string            // for Rows, it changes them without a trigger, exactly as a replica would
 	Table sqltext.TableName // of Rows
-	Session
+	binlog.Session
 }
 
-// The format of the log (MariaDB's documentation, "Replication Protocol").
+// Table maps and rows begin with the number of the table, and flags (MariaDB's documentation, "Replication Protocol").
 const (
-	headerSize, typeField, sizeField, endField = 19, 4, 9, 13
-	checksumSize                               = 4
-	// Table maps and rows begin with the number of the table, and flags.
-	tableField, flagsField, bodyField = headerSize, headerSize + 6, headerSize + 8
+	tableField, flagsField, bodyField = binlog.HeaderLength, binlog.HeaderLength + 6, binlog.HeaderLength + 8
 	endsStatement, skipsUniqueChecks  = 1, 4
-
-	queryEvent, stopEvent, rotateEvent, intvarEvent, randEvent, userVarEvent, formatEvent, xidEvent = 2, 3, 4, 5, 13, 14, 15, 16
-	beginLoadEvent, tableMapEvent, writeEvent, updateEvent, deleteEvent, incidentEvent, idleEvent   = 17, 19, 23, 24, 25, 26, 27
-	annotateEvent, checkpointEvent, gtidEvent, gtidListEvent, encryptionEvent                       = 160, 161, 162, 163, 164
 )
 
 // decoder turns the events of one connection into those of a follower.
@@ -64,55 +58,61 @@ func newDecoder(from Position) *decoder {
 	return &decoder{position: from, nextFile: from.File, tables: map[string][]byte{}}
 }
 
-var errDamaged = errors.New("an event is damaged; dump and import again")
+var errDamaged = fmt.Errorf("%w; dump and import again", binlog.ErrDamaged)
 
 // decode returns the zero Event for what a follower does not need.
 func (d *decoder) decode(raw []byte) (Event, error) {
-	if len(raw) < headerSize || int(binary.LittleEndian.Uint32(raw[sizeField:])) != len(raw) {
+	if len(raw) < binlog.HeaderLength {
 		return Event{}, errDamaged
 	}
-	kind, end := raw[typeField], binary.LittleEndian.Uint32(raw[endField:])
-	e := Event{Time: time.Unix(int64(binary.LittleEndian.Uint32(raw)), 0), End: d.position}
+	logged := binlog.DecodeHeader(raw)
+	if int(logged.Length) != len(raw) {
+		return Event{}, errDamaged
+	}
+	kind, end := logged.Kind, logged.End
+	e := Event{Time: logged.Time.Local(), End: d.position}
 	e.End.Offset = end
-	content, isIntact := raw[:len(raw)-checksumSize], hasChecksum(raw)
+	content, isIntact := raw[:len(raw)-binlog.ChecksumLength], binlog.IsIntact(raw)
 	switch {
-	case kind == formatEvent:
+	case kind == binlog.FormatEvent:
 		return d.beginFile(raw, e)
-	case kind == idleEvent:
+	case kind == binlog.HeartbeatEvent:
 		return Event{Kind: Idle, End: d.position}, nil
-	case kind == encryptionEvent: // the server sends the events decrypted
+	case kind == binlog.EncryptionEvent: // the server sends the events decrypted
 		return Event{}, nil
-	case kind == rotateEvent && !isIntact, kind != rotateEvent && !d.hasChecksum: // a rotation can precede the format
+	case kind == binlog.RotateEvent && !isIntact, kind != binlog.RotateEvent && !d.hasChecksum: // a rotation can precede the format
 		content = raw
 	case !isIntact:
 		return Event{}, errDamaged
 	}
-	if end == 0 && kind != rotateEvent { // since MariaDB 11.4, the events inside a transaction do not have their end
-		e.End.Offset = d.offset + binary.LittleEndian.Uint32(raw[sizeField:])
+	if end == 0 && kind != binlog.RotateEvent { // since MariaDB 11.4, the events inside a transaction do not have their end
+		e.End.Offset = d.offset + logged.Length
 	}
 	d.offset = e.End.Offset
+	content = content[min(len(content), binlog.HeaderLength):]
 	var err error
 	switch kind {
-	case stopEvent: // the position stays before it, so that the next connection sees it, too
+	case binlog.StopEvent: // the position stays before it, so that the next connection sees it, too
 		d.isClosed = true
 		return Event{}, nil
-	case rotateEvent:
+	case binlog.RotateEvent:
 		d.isClosed = d.isClosed || end != 0 // the server also makes one up before each file
-		d.nextFile = string(content[min(len(content), headerSize+8):])
+		err = logged.Decode(content)
+		d.nextFile = logged.Text
+		return Event{}, err
+	case binlog.GTIDEvent, binlog.AnnotationEvent, binlog.IntvarEvent, binlog.RandEvent, binlog.UserVarEvent: // the statement follows
 		return Event{}, nil
-	case gtidEvent, annotateEvent, intvarEvent, randEvent, userVarEvent: // the statement follows
-		return Event{}, nil
-	case tableMapEvent, writeEvent, updateEvent, deleteEvent:
-		return d.decodeRows(raw, e)
-	case xidEvent, checkpointEvent, gtidListEvent:
+	case binlog.TableEvent, binlog.WriteEvent, binlog.UpdateEvent, binlog.DeleteEvent:
+		return d.decodeRows(kind, raw, e)
+	case binlog.XIDEvent, binlog.CheckpointEvent, binlog.GTIDListEvent:
 		e.Kind = Commit
-	case queryEvent:
-		if e, err = decodeQuery(content[headerSize:], e); err != nil || e.Kind == 0 || e.Kind == Savepoint {
+	case binlog.QueryEvent:
+		if e, err = decodeQuery(logged, content, e); err != nil || e.Kind == 0 || e.Kind == Savepoint {
 			return e, err
 		}
-	case beginLoadEvent:
+	case binlog.BeginLoadEvent:
 		return Event{}, errors.New("it has LOAD DATA as a statement; " + RowFormatRemedy)
-	case incidentEvent:
+	case binlog.IncidentEvent:
 		return Event{}, errors.New("the server reports that it has not logged some writes; remove the cause in its error log, and dump and import again")
 	default:
 		return Event{}, fmt.Errorf("it has an event of the type %d; set log_bin_compress=OFF, use no XA transactions, and dump and import again", kind)
@@ -122,10 +122,29 @@ func (d *decoder) decode(raw []byte) (Event, error) {
 	return e, nil
 }
 
-// hasChecksum reports whether an event ends with its checksum.
-func hasChecksum(raw []byte) bool {
-	end := len(raw) - checksumSize
-	return crc32.ChecksumIEEE(raw[:end]) == binary.LittleEndian.Uint32(raw[end:])
+// decodeQuery decodes an event with the text of a statement.
+func decodeQuery(logged binlog.Event, content []byte, e Event) (Event, error) {
+	damage := logged.Decode(content)
+	session, err := logged.Session()
+	e.Kind, e.SQL, e.Session, e.Time = Statement, logged.Text, session, e.Time.Add(session.Fraction)
+	switch {
+	case damage != nil, errors.Is(err, binlog.ErrDamaged):
+		return Event{}, errDamaged
+	case err != nil:
+		return Event{}, fmt.Errorf("%w; move with a pause", err)
+	case e.SQL == "BEGIN":
+		return Event{}, nil
+	case e.SQL == "COMMIT", e.IsIdlePhase:
+		e.Kind = Commit
+	case e.SQL == "ROLLBACK":
+		e.Kind = Rollback
+	case strings.HasPrefix(e.SQL, "SAVEPOINT "), strings.HasPrefix(e.SQL, "ROLLBACK TO "):
+		e.Kind = Savepoint
+		if strings.HasSuffix(e.SQL, `"`) && strings.Contains(e.SQLMode, "ANSI_QUOTES") {
+			e.SQL = strings.NewReplacer(`"`, "`", "`", "``").Replace(e.SQL)
+		}
+	}
+	return e, nil
 }
 
 // beginFile decodes the first event of a file. The server also sends it before the middle of a file.
@@ -143,17 +162,17 @@ func (d *decoder) beginFile(raw []byte, e Event) (Event, error) {
 	if d.position.Created != 0 && d.position.Created != created {
 		return Event{}, errors.New("the file is not the one that the dump or the cluster has read; correct the login, or after RESET MASTER dump and import again")
 	}
-	d.position.Created, d.hasChecksum = created, raw[len(raw)-checksumSize-1] == 1
+	d.position.Created, d.hasChecksum = created, binlog.HasChecksums(raw)
 	return Event{Kind: Format, End: d.position, SQL: binlogStatement(raw)}, nil
 }
 
 // decodeRows makes a statement of each event with rows, so that no statement is much longer than a row.
-func (d *decoder) decodeRows(raw []byte, e Event) (Event, error) {
+func (d *decoder) decodeRows(kind byte, raw []byte, e Event) (Event, error) {
 	if len(raw) < bodyField {
 		return Event{}, errDamaged
 	}
 	number := string(raw[tableField:flagsField])
-	if raw[typeField] == tableMapEvent {
+	if kind == binlog.TableEvent {
 		d.tables[number] = raw
 		return Event{}, nil
 	}
@@ -161,47 +180,21 @@ func (d *decoder) decodeRows(raw []byte, e Event) (Event, error) {
 	if tableMap == nil {
 		return Event{}, errDamaged
 	}
-	names := cursor{rest: tableMap[bodyField:]}
-	e.Table.Database = names.text()
-	names.take(1)
-	e.Table.Table = names.text()
+	names := binlog.DecodeHeader(tableMap)
+	if names.Decode(tableMap[binlog.HeaderLength:]) != nil {
+		return Event{}, errDamaged
+	}
+	e.Table = sqltext.TableName{Database: names.Database, Table: names.Table}
 	// Without unique checks, InnoDB loads an empty table in bulk, which Galera does not always replicate.
 	raw[flagsField] = raw[flagsField]&^skipsUniqueChecks | endsStatement
-	if end := len(raw) - checksumSize; d.hasChecksum {
+	if end := len(raw) - binlog.ChecksumLength; d.hasChecksum {
 		binary.LittleEndian.PutUint32(raw[end:], crc32.ChecksumIEEE(raw[:end]))
 	}
 	e.Kind, e.SQL = Rows, binlogStatement(slices.Concat(tableMap, raw))
-	return e, names.err
+	return e, nil
 }
 
 // binlogStatement returns the statement with which a client applies events, as in the output of mariadb-binlog.
 func binlogStatement(events []byte) string {
 	return "BINLOG '" + base64.StdEncoding.EncodeToString(events) + "'"
 }
-
-// cursor reads the fields of an event. After its end, it returns zeros and has an error.
-type cursor struct {
-	rest []byte
-	err  error
-}
-
-func (c *cursor) take(size int) []byte {
-	if size > len(c.rest) {
-		c.rest, c.err = nil, errDamaged
-		return nil
-	}
-	field := c.rest[:size]
-	c.rest = c.rest[size:]
-	return field
-}
-
-// number reads a number of at most eight bytes.
-func (c *cursor) number(size int) uint64 {
-	return binary.LittleEndian.Uint64(append(bytes.Clone(c.take(size)), make([]byte, 8)...))
-}
-
-// length reads a number of at most three bytes.
-func (c *cursor) length(size int) int { return int(c.number(size)) } //nolint:gosec // it is small
-
-// text reads a text after one byte with its length.
-func (c *cursor) text() string { return string(c.take(c.length(1))) }

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"holdfast/internal/system/binlog"
 	"holdfast/tests/executable"
 )
 
@@ -57,9 +58,12 @@ func TestAddresses(t *testing.T) {
 	}
 }
 
+// The fields in the header of an event.
+const typeField, sizeField, endField = 4, 9, 13
+
 // rawEvent returns an event without a checksum.
 func rawEvent(kind byte, end uint32, body string) []byte {
-	raw := append(make([]byte, headerSize), body...)
+	raw := append(make([]byte, binlog.HeaderLength), body...)
 	raw[typeField] = kind
 	binary.LittleEndian.PutUint32(raw[sizeField:], uint32(len(raw)))
 	binary.LittleEndian.PutUint32(raw[endField:], end)
@@ -73,14 +77,14 @@ func TestEndsOfFiles(t *testing.T) {
 		last      []byte
 		isRefused bool
 	}{
-		{Node{Name: "a"}, rawEvent(stopEvent, 200, ""), false},
-		{Node{Name: "a"}, rawEvent(rotateEvent, 200, rotation), false},
-		{Node{Name: "a"}, rawEvent(xidEvent, 200, ""), true},
-		{Node{}, rawEvent(xidEvent, 200, ""), false},
+		{Node{Name: "a"}, rawEvent(binlog.StopEvent, 200, ""), false},
+		{Node{Name: "a"}, rawEvent(binlog.RotateEvent, 200, rotation), false},
+		{Node{Name: "a"}, rawEvent(binlog.XIDEvent, 200, ""), true},
+		{Node{}, rawEvent(binlog.XIDEvent, 200, ""), false},
 	} {
 		d := newDecoder(Position{File: "a.000001", Offset: 100, Node: c.node})
 		var err error
-		for _, raw := range [][]byte{c.last, rawEvent(rotateEvent, 0, rotation), rawEvent(formatEvent, 256, "")} {
+		for _, raw := range [][]byte{c.last, rawEvent(binlog.RotateEvent, 0, rotation), rawEvent(binlog.FormatEvent, 256, "")} {
 			_, err = d.decode(raw)
 		}
 		if (err != nil) != c.isRefused || d.position.Node != c.node {
@@ -91,8 +95,8 @@ func TestEndsOfFiles(t *testing.T) {
 
 func TestStatementWithoutEnd(t *testing.T) {
 	d := newDecoder(Position{File: "a.000001", Offset: 100})
-	query := rawEvent(queryEvent, 0, strings.Repeat("\x00", 14)+"CREATE TABLE a (b INT)")
-	_, _ = d.decode(rawEvent(gtidEvent, 142, ""))
+	query := rawEvent(binlog.QueryEvent, 0, strings.Repeat("\x00", 14)+"CREATE TABLE a (b INT)")
+	_, _ = d.decode(rawEvent(binlog.GTIDEvent, 142, ""))
 	if e, err := d.decode(query); err != nil || int(e.End.Offset) != 142+len(query) {
 		t.Errorf("the statement ends at %s, with the error %v", e.End, err)
 	}

@@ -1,11 +1,11 @@
 package oldserver
 
 import (
-	"encoding/binary"
 	"fmt"
 	"strings"
 	"testing"
 
+	"holdfast/internal/system/binlog"
 	"holdfast/internal/system/mariadb/options"
 )
 
@@ -78,17 +78,17 @@ func TestOrderOfPositions(t *testing.T) {
 
 // FuzzDecode checks that no event ends the service, and that only one with an end moves the position.
 func FuzzDecode(f *testing.F) {
-	for _, kind := range []byte{queryEvent, rotateEvent, formatEvent, tableMapEvent, writeEvent, xidEvent, incidentEvent} {
+	for _, kind := range []byte{
+		binlog.QueryEvent, binlog.RotateEvent, binlog.FormatEvent, binlog.TableEvent, binlog.WriteEvent, binlog.XIDEvent, binlog.IncidentEvent,
+	} {
 		f.Add(kind, []byte{})
 		f.Add(kind, []byte("\x00\x00\x00\x00\x00\x00\x00\x00\x01\x00\x00\x02\x00\x83\x09a\x00DO 1"))
 	}
 	f.Fuzz(func(t *testing.T, kind byte, body []byte) {
-		raw := append(make([]byte, headerSize), body...)
-		raw[typeField], raw[endField] = kind, 200
-		binary.LittleEndian.PutUint32(raw[sizeField:], uint32(len(raw))) //nolint:gosec // it is short
+		raw := rawEvent(kind, 200, string(body))
 		from := Position{File: "a.000001", Offset: 100}
 		d := newDecoder(from)
-		d.tables[string(make([]byte, 6))] = make([]byte, bodyField+1)
+		d.tables[string(make([]byte, 6))] = append([]byte{typeField: binlog.TableEvent}, make([]byte, bodyField)...)
 		if e, err := d.decode(raw); (err != nil || e.Kind == 0 || e.Kind == Rows) && d.position != from {
 			t.Errorf("the event %+v with the error %v has moved the position to %s", e, err, d.position)
 		}

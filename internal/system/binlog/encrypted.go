@@ -12,11 +12,10 @@ import (
 	"slices"
 )
 
-// With encrypt_binlog, the server encrypts each event after an encryptionEvent by itself, and keeps its length. The length
+// With encrypt_binlog, the server encrypts each event after an EncryptionEvent by itself, and keeps its length. The length
 // stays readable: the first four bytes of the event take its place while the rest is encrypted.
 const (
-	lengthOffset = 9
-	nonceLength  = 12
+	nonceLength = 12
 	// eventLimit is more than max_allowed_packet allows. A longer event is damaged.
 	eventLimit = 1<<30 + 1<<20
 )
@@ -39,7 +38,7 @@ func findCipher(keys [][]byte, nonce, event []byte, offset int64) *logCipher {
 		for _, isCounter := range []bool{false, true} {
 			c, trial := logCipher{block, nonce, isCounter}, slices.Clone(event)
 			c.decrypt(trial, offset)
-			if int64(binary.LittleEndian.Uint32(trial[lengthOffset+4:])) == offset+int64(len(event)) { // the offset of the next event
+			if int64(DecodeHeader(trial).End) == offset+int64(len(event)) {
 				return &c
 			}
 		}
@@ -66,12 +65,12 @@ func (c *logCipher) decrypt(event []byte, offset int64) {
 
 // readWhole returns the next event as it is in the file. Its buffer grows only with the bytes that exist.
 func readWhole(input *bufio.Reader) ([]byte, error) {
-	header, err := input.Peek(headerLength)
+	header, err := input.Peek(HeaderLength)
 	if err != nil {
 		return nil, err
 	}
-	length := int64(binary.LittleEndian.Uint32(header[lengthOffset:]))
-	if length < headerLength || length > eventLimit {
+	length := int64(DecodeHeader(header).Length)
+	if length < HeaderLength || length > eventLimit {
 		return nil, io.ErrUnexpectedEOF
 	}
 	event := bytes.NewBuffer(make([]byte, 0, min(length, textLimit)+bytes.MinRead))

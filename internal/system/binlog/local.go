@@ -72,20 +72,20 @@ type changeReader struct {
 // readEvent returns the changes that an event completes.
 func (r *changeReader) readEvent(e Event) []LocalChange {
 	switch {
-	case e.kind == gtidEvent:
+	case e.Kind == GTIDEvent:
 		r.isLocal, r.pending = e.GTID.Domain != r.domain, nil
 	case !r.isLocal:
-	case e.kind == tableEvent:
-		if c := (LocalChange{Table: e.database + "." + e.table}); !slices.Contains(r.pending, c) {
+	case e.Kind == TableEvent:
+		if c := (LocalChange{Table: e.Database + "." + e.Table}); !slices.Contains(r.pending, c) {
 			r.pending = append(r.pending, c)
 		}
-	case e.kind == xidEvent:
+	case e.Kind == XIDEvent:
 		for i := range r.pending {
 			r.pending[i].Time = e.Time
 		}
 		return r.pending
-	case e.kind == queryEvent:
-		return parseDefinition(e.text, e.database, e.Time.Add(e.duration))
+	case e.Kind == QueryEvent:
+		return parseDefinition(e.Text, e.Database, e.Time.Add(e.duration))
 	}
 	return nil
 }

@@ -23,13 +23,13 @@ type StatementReader struct {
 
 // ReadEvent calls Found if the event completes a statement.
 func (r *StatementReader) ReadEvent(e Event) {
-	switch e.kind {
-	case gtidEvent:
+	switch e.Kind {
+	case GTIDEvent:
 		r.current = Statement{Transaction: Transaction{GTID: e.GTID, Time: e.Time, IsDDL: e.isStandalone}}
-	case annotationEvent:
-		r.current.Text = e.text
-	case tableEvent, queryEvent: // only a queryEvent has a text of its own
-		s := Statement{Transaction: r.current.Transaction, Database: Printable(e.database), Text: Printable(r.current.Text + e.text)}
+	case AnnotationEvent:
+		r.current.Text = e.Text
+	case TableEvent, QueryEvent: // only a QueryEvent has a text of its own
+		s := Statement{Transaction: r.current.Transaction, Database: Printable(e.Database), Text: Printable(r.current.Text + e.Text)}
 		if r.current.Text = ""; s.Text != "" {
 			r.Found(s)
 		}
@@ -87,7 +87,7 @@ func DescribeTransaction(ctx context.Context, path string, offset int64, keys ..
 		}
 	}
 	err := ReadEvents(ctx, path, func(e Event) bool {
-		if e.kind == gtidEvent {
+		if e.Kind == GTIDEvent {
 			if e.offset > offset {
 				return false
 			}
@@ -117,13 +117,13 @@ func FindDefinitions(ctx context.Context, path string, offset, seqno, last int64
 		switch {
 		case e.offset >= offset:
 			return false
-		case e.kind == gtidEvent:
+		case e.Kind == GTIDEvent:
 			current = Transaction{GTID: e.GTID, Time: e.Time, IsDDL: e.isStandalone}
-		case e.kind == queryEvent && current.IsDDL:
-			found = append(found, Statement{Transaction: current, Database: e.database, Text: e.text})
-		case e.kind == xidEvent && e.xid <= seqno:
+		case e.Kind == QueryEvent && current.IsDDL:
+			found = append(found, Statement{Transaction: current, Database: e.Database, Text: e.Text})
+		case e.Kind == XIDEvent && e.xid <= seqno:
 			found = nil
-		case e.kind == xidEvent:
+		case e.Kind == XIDEvent:
 			last = e.xid - 1
 			return false
 		}

@@ -72,8 +72,8 @@ func Open(path string, domain uint32, keys ...[]byte) (*Reader, error) {
 		return nil, err
 	}
 	r := &Reader{file: file, events: events, domain: domain, last: map[uint32]gtid.GTID{}}
-	for r.advance(); r.err == nil && r.pending.kind != gtidEvent; r.advance() {
-		if r.pending.kind == formatEvent {
+	for r.advance(); r.err == nil && r.pending.Kind != GTIDEvent; r.advance() {
+		if r.pending.Kind == FormatEvent {
 			r.format, r.Created, r.IsFirst = r.pending.raw, r.pending.Time, r.pending.isFirst
 		}
 		for _, g := range r.pending.list { // the last one of each domain is the newest
@@ -125,18 +125,18 @@ func (r *Reader) Next() (Transaction, error) {
 		isComplete := false
 		for r.advance(); r.err == nil && !r.pending.isBetweenTransactions(); r.advance() {
 			e := r.pending
-			if t.end = r.events.offset; e.kind == xidEvent {
+			if t.end = r.events.offset; e.Kind == XIDEvent {
 				t.Seqno = e.xid
 			}
-			if t.IsDDL && e.kind == queryEvent {
-				t.digest = crc32.ChecksumIEEE([]byte(e.text))
+			if t.IsDDL && e.Kind == QueryEvent {
+				t.digest = crc32.ChecksumIEEE([]byte(e.Text))
 			}
-			isComplete = isComplete || e.kind == xidEvent || e.kind == queryEvent && (t.IsDDL || e.text == "COMMIT" || e.text == "ROLLBACK")
+			isComplete = isComplete || e.Kind == XIDEvent || e.Kind == QueryEvent && (t.IsDDL || e.Text == "COMMIT" || e.Text == "ROLLBACK")
 		}
-		if first.kind == gtidEvent {
+		if first.Kind == GTIDEvent {
 			r.last[t.GTID.Domain] = t.GTID
 		}
-		if first.kind == gtidEvent && t.GTID.Domain == r.domain && t.end > 0 && (isComplete || r.err == nil) {
+		if first.Kind == GTIDEvent && t.GTID.Domain == r.domain && t.end > 0 && (isComplete || r.err == nil) {
 			return t, nil
 		}
 	}

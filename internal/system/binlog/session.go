@@ -1,10 +1,8 @@
-package oldserver
+package binlog
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 )
 
@@ -16,6 +14,9 @@ type Session struct {
 	Invoker   string   // user@host, if the statement depends on it
 	Settings  []string // assignments for SET
 	ErrorCode int      // of a statement that has failed after some of its work
+
+	Fraction    time.Duration // of the second in which the statement has begun
+	IsIdlePhase bool          // the event is a part of a two-phase ALTER TABLE that changes nothing
 }
 
 // The variables of a query event, and their flags.
@@ -29,38 +30,10 @@ const (
 	startsAlter, commitsAlter, undoesAlter                          = 2, 4, 8
 )
 
-// decodeQuery decodes an event with the text of a statement.
-func decodeQuery(body []byte, e Event) (Event, error) {
-	c := cursor{rest: body}
-	c.take(8) // the thread, and the duration
-	databaseLength := c.length(1)
-	e.ErrorCode = c.length(2)
-	variables := cursor{rest: c.take(c.length(2))}
-	e.Database = string(c.take(databaseLength))
-	c.take(1)
-	e.SQL, e.Kind = string(c.rest), Statement
-	isPhase := e.readVariables(&variables)
-	switch {
-	case c.err != nil || variables.err != nil:
-		return Event{}, cmp.Or(c.err, variables.err)
-	case e.SQL == "BEGIN":
-		return Event{}, nil
-	case e.SQL == "COMMIT", isPhase:
-		e.Kind = Commit
-	case e.SQL == "ROLLBACK":
-		e.Kind = Rollback
-	case strings.HasPrefix(e.SQL, "SAVEPOINT "), strings.HasPrefix(e.SQL, "ROLLBACK TO "):
-		e.Kind = Savepoint
-		if strings.HasSuffix(e.SQL, `"`) && strings.Contains(e.SQLMode, "ANSI_QUOTES") {
-			e.SQL = strings.NewReplacer(`"`, "`", "`", "``").Replace(e.SQL)
-		}
-	}
-	return e, nil
-}
-
-// readVariables reads the session. It reports whether the event is a part of a two-phase ALTER TABLE that changes nothing.
-func (e *Event) readVariables(c *cursor) (isPhase bool) {
-	set := func(format string, values ...any) { e.Settings = append(e.Settings, fmt.Sprintf(format, values...)) }
+// Session decodes the variables of a QueryEvent.
+func (e Event) Session() (Session, error) {
+	s, c := Session{Database: e.Database, ErrorCode: e.errorCode}, cursor{rest: e.raw}
+	set := func(format string, values ...any) { s.Settings = append(s.Settings, fmt.Sprintf(format, values...)) }
 	for len(c.rest) > 0 {
 		switch c.number(1) {
 		case flagsVariable:
@@ -70,43 +43,43 @@ func (e *Event) readVariables(c *cursor) (isPhase bool) {
 		case modeVariable:
 			mode := c.number(8)
 			if set("sql_mode = %d", mode); mode&hasANSIQuotes != 0 {
-				e.SQLMode = "ANSI_QUOTES,"
+				s.SQLMode = "ANSI_QUOTES,"
 			}
 			if mode&hasNoEscapes != 0 {
-				e.SQLMode += "NO_BACKSLASH_ESCAPES"
+				s.SQLMode += "NO_BACKSLASH_ESCAPES"
 			}
 		case charsetVariable:
 			// The log names the character set by a collation, and the server takes only the number of its default one.
 			set("character_set_client = (SELECT CHARACTER_SET_NAME FROM information_schema.COLLATION_CHARACTER_SET_APPLICABILITY WHERE ID = %d), "+
 				"collation_connection = %d, collation_server = %d", c.number(2), c.number(2), c.number(2))
 		case zoneVariable:
-			e.TimeZone = c.text()
+			s.TimeZone = c.text()
 		case localeVariable:
 			set("lc_time_names = %d", c.number(2))
 		case invokerVariable:
 			if user, host := c.text(), c.text(); host != "" {
-				e.Invoker = user + "@" + host
+				s.Invoker = user + "@" + host
 			}
 		case microsecondsVariable:
-			e.Time = e.Time.Add(time.Duration(c.length(3)) * time.Microsecond)
+			s.Fraction = time.Duration(c.length(3)) * time.Microsecond
 		case phaseVariable:
 			phase := c.number(1)
-			if isPhase = phase&(startsAlter|undoesAlter) != 0; phase&(commitsAlter|undoesAlter) != 0 {
-				c.take(8)
+			if s.IsIdlePhase = phase&(startsAlter|undoesAlter) != 0; phase&(commitsAlter|undoesAlter) != 0 {
+				c.next(8)
 			}
 		case catalogVariable:
 			c.text()
 		case databaseCharsetVariable:
-			c.take(2)
+			c.next(2)
 		case counterVariable:
-			c.take(4)
+			c.next(4)
 		case tablesVariable, xidVariable:
-			c.take(8)
+			c.next(8)
 		case collationsVariable:
-			c.take(4 * c.length(1))
+			c.next(4 * c.length(1))
 		default: // its size is unknown, and the character set can come after it
-			c.rest, c.err = nil, errors.New("a statement has a setting that Holdfast does not know; move with a pause")
+			return s, errors.New("a statement has a setting that Holdfast does not know")
 		}
 	}
-	return isPhase
+	return s, c.err
 }
