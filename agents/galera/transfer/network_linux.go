@@ -2,19 +2,14 @@ package transfer
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"net"
 	"net/netip"
 	"slices"
 	"time"
 
-	"github.com/vishvananda/netlink"
-	"golang.org/x/sys/unix"
-
-	"holdfast/agents/internal/tcpsocket"
 	"holdfast/internal/base/account"
 	"holdfast/internal/system/ports"
+	"holdfast/internal/system/sockdiag"
 )
 
 // Network is the network of this node.
@@ -38,11 +33,11 @@ func (n Network) Transfers(ctx context.Context, peers []ports.Target) ([]Connect
 	var found []Connection
 	for _, peer := range peers {
 		for _, s := range sockets {
-			to, info := destination(s.InetDiagMsg), s.TCPInfo
+			to, info := s.Peer, s.Info
 			isIST := int(to.Port()) == peer.Port+1 // Galera's default
 			if (isIST || to.Port() == ports.SST) && hasAddress(ctx, peer.Address, to.Addr()) {
 				found = append(found, Connection{
-					Host: peer.Address, Peer: to, IsIST: isIST, IsConnecting: s.InetDiagMsg.State == netlink.TCP_SYN_SENT,
+					Host: peer.Address, Peer: to, IsIST: isIST, IsConnecting: s.State == sockdiag.SynSent,
 					HasReceived: info.Bytes_received > 0, Silence: time.Duration(info.Last_data_recv) * time.Millisecond,
 					Timeouts: int(max(info.Retransmits, info.Probes)), Probes: int(info.Backoff),
 				})
@@ -55,40 +50,21 @@ func (n Network) Transfers(ctx context.Context, peers []ports.Target) ([]Connect
 // End ends the connections of the server's user to an address and port.
 func (n Network) End(peer netip.AddrPort) error {
 	sockets, err := n.sockets()
-	for _, s := range sockets {
-		if destination(s.InetDiagMsg) != peer {
-			continue
-		}
-		if ended := tcpsocket.Destroy(nil, s.InetDiagMsg); ended != nil && !errors.Is(ended, unix.ENOENT) {
-			err = errors.Join(err, fmt.Errorf("end the connection to %v: %w", peer, ended))
-		}
+	if err != nil {
+		return err
 	}
+	_, err = sockdiag.End(slices.DeleteFunc(sockets, func(s sockdiag.Entry) bool { return s.Peer != peer }))
 	return err
 }
 
 // sockets returns the open and the connecting TCP sockets of the server's user.
-func (n Network) sockets() ([]*netlink.InetDiagTCPInfoResp, error) {
+func (n Network) sockets() ([]sockdiag.Entry, error) {
 	uid, err := account.UserID(n.User)
 	if err != nil {
 		return nil, err
 	}
-	var all []*netlink.InetDiagTCPInfoResp
-	for _, family := range []uint8{unix.AF_INET, unix.AF_INET6} {
-		sockets, err := netlink.SocketDiagTCPInfo(family)
-		if err != nil && !errors.Is(err, netlink.ErrDumpInterrupted) {
-			return nil, fmt.Errorf("list the TCP connections: %w", err)
-		}
-		all = append(all, sockets...)
-	}
-	return slices.DeleteFunc(all, func(s *netlink.InetDiagTCPInfoResp) bool {
-		state := s.InetDiagMsg.State
-		return int(s.InetDiagMsg.UID) != uid || s.TCPInfo == nil || state != netlink.TCP_SYN_SENT && state != netlink.TCP_ESTABLISHED
-	}), nil
-}
-
-func destination(s *netlink.Socket) netip.AddrPort {
-	ip, _ := netip.AddrFromSlice(s.ID.Destination)
-	return netip.AddrPortFrom(ip.Unmap(), s.ID.DestinationPort)
+	all, err := sockdiag.Find(sockdiag.Filter{States: 1<<sockdiag.SynSent | 1<<sockdiag.Established, HasInfo: true})
+	return slices.DeleteFunc(all, func(s sockdiag.Entry) bool { return int(s.UID) != uid || s.Info == nil }), err
 }
 
 // hasAddress reports whether a name or an IP address stands for ip.
