@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"path/filepath"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -14,6 +15,7 @@ import (
 	"holdfast/internal/rules/fitness"
 	"holdfast/internal/rules/wsrep"
 	"holdfast/internal/system/mariadb"
+	"holdfast/internal/system/mariadb/options"
 )
 
 // fitnessWatch judges the server as the monitor of ocf:holdfast:galera does. It runs on a holder that Pacemaker has lost,
@@ -45,44 +47,36 @@ func watchFitness(ctx context.Context, d *database, members int) *fitnessWatch {
 
 // newMonitor returns nil if the server does not answer.
 func (w *fitnessWatch) newMonitor(ctx context.Context, d *database, members int) *monitor.Monitor {
-	value := func(variable string) string {
-		value, _ := d.value(ctx, "SELECT @@global."+variable) // "" after an error
-		return value
-	}
-	datadir, pidFile := value("datadir"), value("pid_file")
-	owner, err := mariadb.OwnerLogin(d.Socket())
-	if datadir == "" || pidFile == "" || err != nil {
+	c, err := readPaths(func(query string) (string, error) { return d.value(ctx, query) })
+	owner, ownerErr := mariadb.OwnerLogin(d.Socket())
+	if err != nil || ownerErr != nil {
 		return nil
 	}
 	return &monitor.Monitor{
-		Database:       &mariadb.Local{Socket: d.Socket(), PIDFile: pidFile, StatusFile: wsrep.DefaultStatusFile, ServerUser: owner.User},
-		Disk:           disk.Disk{Datadir: datadir, RedoLogDir: inDatadir(datadir, value("innodb_log_group_home_dir"))},
-		BlockedThreads: func() process.BlockedThreads { return process.ReadBlockedThreads(pidFile) },
+		Database:       &mariadb.Local{Socket: d.Socket(), PIDFile: c.PIDFile, StatusFile: wsrep.DefaultStatusFile, ServerUser: owner.User},
+		Disk:           disk.Disk{Datadir: c.Datadir, RedoLogDir: c.RedoLogDir},
+		BlockedThreads: func() process.BlockedThreads { return process.ReadBlockedThreads(c.PIDFile) },
 		Clock:          monitor.SystemClock{}, Node: watchedNode{w, members - 1},
-		Directories: writtenDirectories(value), Nodes: members, Memory: &fitness.Memory{},
+		Directories: monitor.WrittenDirectories(c), Nodes: members, Memory: &fitness.Memory{},
 	}
 }
 
-// writtenDirectories returns the directories in which the server needs room. value returns a global variable.
-func writtenDirectories(value func(variable string) string) []monitor.Directory {
-	datadir := value("datadir")
-	directories := []monitor.Directory{{Option: "datadir", Path: datadir}}
-	if logs := value("log_bin_basename"); logs != "" {
-		directories = append(directories, monitor.Directory{Option: "log_bin", Path: filepath.Dir(inDatadir(datadir, logs))})
-	}
-	for _, variable := range []string{"innodb_data_home_dir", "innodb_log_group_home_dir", "innodb_undo_directory", "tmpdir"} {
-		for _, path := range filepath.SplitList(value(variable)) {
-			directories = append(directories, monitor.Directory{Option: variable, Path: inDatadir(datadir, path)})
+// readPaths returns the paths in the configuration of the running server.
+func readPaths(value func(query string) (string, error)) (_ mariadb.Config, err error) {
+	values := map[string]string{}
+	for _, name := range append(options.DataDirectories(), "datadir", "pid_file", "tmpdir", "log_bin_basename") {
+		if values[name], err = value("SELECT @@global." + name); err != nil {
+			return mariadb.Config{}, err
 		}
 	}
-	return directories
-}
-
-func inDatadir(datadir, path string) string {
-	if filepath.IsAbs(path) {
-		return path
+	values["log_bin"] = values["log_bin_basename"] // the variable log_bin is only ON or OFF
+	c, err := mariadb.NewConfig(values)
+	for _, name := range options.DataDirectories() { // a directory within datadir can be on another disk, too
+		if path := filepath.Clean(options.Path(values, name)); strings.HasPrefix(path, c.Datadir+"/") {
+			c.OtherData = append(c.OtherData, path)
+		}
 	}
-	return filepath.Join(datadir, path)
+	return c, err
 }
 
 // watchedNode implements [monitor.Node].

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"holdfast/agents/internal/lease"
+	"holdfast/agents/internal/monitor"
 	"holdfast/agents/takeover/decide"
 )
 
@@ -205,13 +206,20 @@ func TestMarkFollowsAllEarlierViews(t *testing.T) {
 
 func TestFitnessWatchesAllDisks(t *testing.T) {
 	variables := map[string]string{
-		"datadir": "/data/", "log_bin_basename": "/logs/bin", "innodb_undo_directory": "./undo", "tmpdir": "/a:/b",
+		"datadir": "/data/", "log_bin_basename": "/logs/bin", "innodb_undo_directory": "./undo", "aria_log_dir_path": "/aria",
+		"tmpdir": "/a:/b",
+	}
+	c, err := readPaths(func(query string) (string, error) {
+		return variables[strings.TrimPrefix(query, "SELECT @@global.")], nil
+	})
+	if err != nil {
+		t.Fatal(err)
 	}
 	var got []string
-	for _, d := range writtenDirectories(func(name string) string { return variables[name] }) {
+	for _, d := range monitor.WrittenDirectories(c) {
 		got = append(got, d.Path)
 	}
-	if want := []string{"/data/", "/logs", "/data/undo", "/a", "/b"}; !slices.Equal(got, want) {
+	if want := []string{"/data", "/logs", "/aria", "/data/undo", "/a", "/b"}; !slices.Equal(got, want) {
 		t.Errorf("the directories are %q, want %q", got, want)
 	}
 }

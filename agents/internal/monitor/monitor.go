@@ -5,6 +5,7 @@ package monitor
 import (
 	"context"
 	"errors"
+	"path/filepath"
 	"time"
 
 	"holdfast/agents/internal/process"
@@ -56,6 +57,21 @@ type Node interface {
 
 // Directory is a directory to which the server writes.
 type Directory struct{ Option, Path string }
+
+// WrittenDirectories returns the directories in which a server needs room.
+func WrittenDirectories(c mariadb.Config) []Directory {
+	directories := []Directory{{Option: "datadir", Path: c.Datadir}}
+	if c.BinaryLog != "" {
+		directories = append(directories, Directory{Option: "log_bin", Path: filepath.Dir(c.BinaryLog)})
+	}
+	for _, path := range c.OtherData {
+		directories = append(directories, Directory{Option: path, Path: path})
+	}
+	for _, path := range c.TempDirs {
+		directories = append(directories, Directory{Option: "tmpdir", Path: path})
+	}
+	return directories
+}
 
 // Monitor observes one server.
 type Monitor struct {

@@ -78,8 +78,10 @@ func ConfigVariables() []string {
 }
 
 // ParseConfig parses the content of ConfigCache. It does not set MissingMount.
-func ParseConfig(table string) (Config, error) {
-	values := options.ParseTable(table)
+func ParseConfig(table string) (Config, error) { return NewConfig(options.ParseTable(table)) }
+
+// NewConfig returns the configuration with these options of the server. It does not set MissingMount.
+func NewConfig(values map[string]string) (Config, error) {
 	if values["datadir"] == "" {
 		return Config{}, errors.New("the server's configuration has no datadir")
 	}

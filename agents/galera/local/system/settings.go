@@ -137,17 +137,8 @@ func (s *Settings) ServerOptions() service.Options {
 
 // WrittenDirectories returns the directories to which the server writes.
 func (s *Settings) WrittenDirectories() []monitor.Directory {
-	directories := []monitor.Directory{{Option: "datadir", Path: s.Datadir}}
-	if s.BinaryLog != "" {
-		directories = append(directories, monitor.Directory{Option: "log_bin", Path: filepath.Dir(s.BinaryLog)})
-	}
-	for _, path := range s.OtherData {
-		directories = append(directories, monitor.Directory{Option: path, Path: path})
-	}
-	for _, path := range s.TempDirs {
-		directories = append(directories, monitor.Directory{Option: "tmpdir", Path: path})
-	}
-	return directories
+	paths := mariadb.Config{Datadir: s.Datadir, BinaryLog: s.BinaryLog, OtherData: s.OtherData, TempDirs: s.TempDirs}
+	return monitor.WrittenDirectories(paths)
 }
 
 // Aside returns where the data are, for the copy with an ID.
