@@ -113,7 +113,7 @@ func (c Command) examine(ctx context.Context, database string, change schemachan
 			return errors.Join(err, errors.New("the server of this node is not synced; run the command on another node"))
 		}
 		session := queryWith(ctx, conn)
-		if err := catchUp(ctx, conn); err != nil {
+		if err := conn.CatchUp(ctx); err != nil {
 			return err
 		}
 		if t, err = schemachange.ReadTable(session, change.Table); err != nil || schemachange.IsDone(change, t, nil) {

@@ -70,7 +70,7 @@ func (b *build) copyTable(ctx context.Context, server Server) error {
 	b.percent.Store(100)
 	return server.withSession(ctx, func(conn *mariadb.Conn) error {
 		// If a client deletes a row on another node while the tool copies it here, Galera finds no conflict, and the row comes back.
-		if err := catchUp(ctx, conn); err != nil {
+		if err := conn.CatchUp(ctx); err != nil {
 			return err
 		}
 		rows, err := conn.Query(ctx, "START TRANSACTION WITH CONSISTENT SNAPSHOT", "SELECT COUNT(*) FROM "+j.Table.Quoted(),

@@ -42,7 +42,7 @@ func (w *worker) inspect(ctx context.Context, conn *mariadb.Conn, j schemachange
 }
 
 func (w *worker) inspectTable(ctx context.Context, conn *mariadb.Conn, j schemachange.Job) error {
-	if err := catchUp(ctx, conn); err != nil {
+	if err := conn.CatchUp(ctx); err != nil {
 		return err
 	}
 	t, err := schemachange.ReadDefinition(queryWith(ctx, conn), j.Table)

@@ -15,20 +15,13 @@ type Server func() (socket string)
 
 // withSession calls use with a session that has all privileges.
 func (s Server) withSession(ctx context.Context, use func(*mariadb.Conn) error) error {
-	login, err := mariadb.OwnerLogin(s())
-	if err != nil {
-		return err
-	}
 	limited, cancel := context.WithTimeout(ctx, mariadb.QueryTime)
 	defer cancel()
-	conn, err := login.Connect(limited)
+	conn, err := mariadb.ConnectAsOwner(limited, s(), mariadb.SessionSetup)
 	if err != nil {
 		return err
 	}
 	defer conn.Close()
-	if err := conn.Exec(limited, mariadb.SessionSetup); err != nil {
-		return err
-	}
 	return use(conn)
 }
 
@@ -75,11 +68,6 @@ func queryWith(ctx context.Context, conn *mariadb.Conn) ddl.Session {
 // isPassing reports whether an error is nil, or comes from the state of the cluster, so that another attempt can succeed.
 func isPassing(err error) bool {
 	return slices.Contains([]int{0, notReady, shuttingDown, lockTimeout, mariadb.Deadlock, interrupted, killed}, mariadb.Number(err))
-}
-
-// catchUp waits until the server has applied all that the cluster has ordered so far.
-func catchUp(ctx context.Context, conn *mariadb.Conn) error {
-	return conn.Exec(ctx, "SET STATEMENT wsrep_sync_wait = 1 FOR SELECT 1 FROM mysql.db LIMIT 0")
 }
 
 func readStatus(ctx context.Context, conn *mariadb.Conn, name string) (string, error) {

@@ -90,7 +90,7 @@ func (n *Node) do(ctx context.Context, conn *mariadb.Conn, r Request, a *Answer)
 		a.Pulse, err = readPulse(ctx, conn)
 		return err
 	}
-	if err := catchUp(ctx, conn); err != nil {
+	if err := conn.CatchUp(ctx); err != nil {
 		return err
 	}
 	switch r.Do {
@@ -121,7 +121,7 @@ func (n *Node) do(ctx context.Context, conn *mariadb.Conn, r Request, a *Answer)
 		return fmt.Errorf("this release does not have the request %q; upgrade Holdfast on all nodes", r.Do)
 	}
 	if err == nil {
-		err = catchUp(ctx, conn)
+		err = conn.CatchUp(ctx)
 	}
 	if err == nil {
 		a.Pulse, err = readPulse(ctx, conn)
@@ -146,24 +146,12 @@ func (n *Node) answerDefinitions(ctx context.Context, conn *mariadb.Conn, r Requ
 
 // withSession gives up a lock soon, so that no statement of a client queues behind that of a comparison.
 func (n *Node) withSession(ctx context.Context, use func(*mariadb.Conn) error) error {
-	login, err := mariadb.OwnerLogin(n.Socket())
-	if err != nil {
-		return err
-	}
-	conn, err := login.Connect(ctx)
+	conn, err := mariadb.ConnectAsOwner(ctx, n.Socket(), mariadb.SessionSetup+", lock_wait_timeout = 2, innodb_lock_wait_timeout = 2")
 	if err != nil {
 		return err
 	}
 	defer conn.Close()
-	if err := conn.Exec(ctx, mariadb.SessionSetup+", lock_wait_timeout = 2, innodb_lock_wait_timeout = 2"); err != nil {
-		return err
-	}
 	return use(conn)
-}
-
-// catchUp waits until the server has applied all that the cluster has ordered so far.
-func catchUp(ctx context.Context, conn *mariadb.Conn) error {
-	return conn.Exec(ctx, "SET STATEMENT wsrep_sync_wait = 1 FOR SELECT 1 FROM mysql.db LIMIT 0")
 }
 
 // The parts of a query for [NewPulse]: a condition for SHOW GLOBAL STATUS, and a SELECT of names and values.

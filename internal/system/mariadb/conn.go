@@ -43,6 +43,11 @@ func (c *Conn) Exec(ctx context.Context, statements ...string) error {
 	return err
 }
 
+// CatchUp waits until the server has applied all that the cluster has ordered so far.
+func (c *Conn) CatchUp(ctx context.Context) error {
+	return c.Exec(ctx, "SET STATEMENT wsrep_sync_wait = 1 FOR SELECT 1 FROM mysql.db LIMIT 0")
+}
+
 // Query runs statements until one fails, and returns the rows of all. NULL becomes "".
 func (c *Conn) Query(ctx context.Context, statements ...string) ([][]string, error) {
 	var rows [][]string

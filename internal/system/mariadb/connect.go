@@ -47,6 +47,23 @@ func OwnerLogin(socket string) (Login, error) {
 	return Login{Socket: socket, User: owner.Username, UID: int(file.Uid)}, nil
 }
 
+// ConnectAsOwner opens a session with [OwnerLogin], and runs statements that set it up. ctx limits only these steps.
+func ConnectAsOwner(ctx context.Context, socket string, setup ...string) (*Conn, error) {
+	login, err := OwnerLogin(socket)
+	if err != nil {
+		return nil, err
+	}
+	conn, err := login.Connect(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if err := conn.Exec(ctx, setup...); err != nil {
+		conn.Close()
+		return nil, err
+	}
+	return conn, nil
+}
+
 // largestPacket is the highest max_allowed_packet, so that only the server limits a statement.
 const largestPacket = 1 << 30
 

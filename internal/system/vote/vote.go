@@ -76,18 +76,11 @@ func EndAtView(ctx context.Context, file string, args []string) error {
 	if err := n.Write(file); err != nil {
 		return err
 	}
-	login, err := mariadb.OwnerLogin(n.Socket)
-	if err != nil {
-		return err
-	}
-	conn, err := login.Connect(ctx)
+	conn, err := mariadb.ConnectAsOwner(ctx, n.Socket, "SET SESSION wsrep_sync_wait = 0", Off)
 	if err != nil {
 		return err
 	}
 	defer conn.Close()
-	if err := conn.Exec(ctx, "SET SESSION wsrep_sync_wait = 0", Off); err != nil {
-		return err
-	}
 	// The position only explains the vote, so a failover does not wait for a binary log on a stalled disk.
 	ctx, cancel := context.WithTimeout(ctx, 200*time.Millisecond)
 	defer cancel()
