@@ -60,11 +60,7 @@ func (s *serverWatch) run(ctx context.Context) {
 }
 
 func (s *serverWatch) readWhileOpen(ctx context.Context) error {
-	login, err := mariadb.OwnerLogin(s.socket)
-	if err != nil {
-		return err
-	}
-	conn, err := login.Connect(ctx)
+	conn, err := mariadb.ConnectAsOwner(ctx, s.socket)
 	if err != nil {
 		return err
 	}
