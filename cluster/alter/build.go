@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"holdfast/internal/base/clock"
 	"holdfast/internal/base/sqltext"
 	"holdfast/internal/rules/schemachange"
 	"holdfast/internal/system/mariadb"
@@ -106,7 +107,7 @@ func (b *build) awaitOtherSuccessor(ctx context.Context) error {
 	// The node that has built before counts as good again after 30 s. If none is chosen then, a constraint forbids it.
 	const longestWait = 45 * time.Second
 	for began := time.Now(); b.isSuccessor() && time.Since(began) < longestWait; {
-		if err := pause(ctx); err != nil {
+		if err := clock.Sleep(ctx, pollPause); err != nil {
 			return err
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"holdfast/internal/base/clock"
 	"holdfast/internal/base/sqltext"
 	"holdfast/internal/rules/schemachange"
 )
@@ -30,18 +31,9 @@ func (c Command) request(ctx context.Context, r Request) ([]schemachange.Job, er
 		} else if time.Since(began) > holderWait {
 			return nil, fmt.Errorf("%w; a job goes on when holdfast-cluster status shows that clients can commit", err)
 		}
-		if err := pause(ctx); err != nil {
+		if err := clock.Sleep(ctx, pollPause); err != nil {
 			return nil, err
 		}
-	}
-}
-
-func pause(ctx context.Context) error {
-	select {
-	case <-ctx.Done():
-		return ctx.Err()
-	case <-time.After(pollPause):
-		return nil
 	}
 }
 
@@ -85,7 +77,7 @@ func (c Command) follow(ctx context.Context, j schemachange.Job, submit *schemac
 	for progress := ""; ; {
 		jobs, err := c.request(ctx, Request{Submit: submit})
 		if err == nil {
-			err = pause(ctx)
+			err = clock.Sleep(ctx, pollPause)
 		}
 		if errors.Is(err, context.Canceled) && j.Kind != schemachange.Prepare {
 			return fmt.Errorf("the job goes on; to follow it, repeat the command; to undo it, run: holdfast-cluster alter --abort %s", j.Table)
@@ -156,7 +148,7 @@ func (c Command) abort(ctx context.Context, j schemachange.Job) error {
 		case now.State == schemachange.Cleaning && !now.IsOwned:
 			isComplete, j = true, now
 		}
-		if err := pause(ctx); err != nil {
+		if err := clock.Sleep(ctx, pollPause); err != nil {
 			return err
 		}
 	}

@@ -180,13 +180,3 @@ func (c Cluster) Record(ctx context.Context, nodes []string, reference string, f
 	}
 	return err
 }
-
-// sleep waits for a time, or until ctx ends.
-func sleep(ctx context.Context, d time.Duration) error {
-	select {
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	case <-time.After(d):
-		return nil
-	}
-}

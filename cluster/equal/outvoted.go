@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"holdfast/internal/base/clock"
 	"holdfast/internal/base/sqltext"
 	"holdfast/internal/rules/equality"
 	"holdfast/internal/rules/nodestate"
@@ -117,7 +118,7 @@ func (s *Service) findLoser(ctx context.Context, nodes, members []string, seqno 
 				return node
 			}
 		}
-		_ = sleep(ctx, 500*time.Millisecond) // then the questions fail, too
+		_ = clock.Sleep(ctx, 500*time.Millisecond) // then the questions fail, too
 	}
 	return ""
 }

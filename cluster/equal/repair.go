@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"holdfast/internal/base/clock"
 	"holdfast/internal/rules/equality"
 )
 
@@ -169,7 +170,7 @@ func (c Comparison) repairValues(ctx context.Context, o equality.Object) error {
 		var err error
 		for range 10 { // a client may have a lock
 			if a, err = c.ask(ctx, c.Reference, Request{Do: "rewrite", Objects: []equality.Object{table}, Range: r}); err == nil ||
-				sleep(ctx, time.Second) != nil {
+				clock.Sleep(ctx, time.Second) != nil {
 				break
 			}
 		}

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"holdfast/internal/base/clock"
 	"holdfast/internal/base/sqltext"
 	"holdfast/internal/rules/equality"
 	"holdfast/internal/system/mariadb"
@@ -179,7 +180,7 @@ func readRows(ctx context.Context, conn *mariadb.Conn, r Request, a *Answer) err
 	for i := 0; err == nil && a.Is && i < len(pieces); i++ {
 		began := time.Now()
 		if a.Is, err = t.rewrite(ctx, conn, pieces[i]); err == nil {
-			err = sleep(ctx, time.Since(began)) // clients and appliers get half of the time
+			err = clock.Sleep(ctx, time.Since(began)) // clients and appliers get half of the time
 		}
 	}
 	return err

@@ -21,6 +21,7 @@ import (
 	"time"
 
 	"holdfast/cib"
+	"holdfast/internal/base/clock"
 	"holdfast/internal/rules/equality"
 	"holdfast/internal/rules/nodestate"
 	"holdfast/internal/system/mariadb"
@@ -163,7 +164,7 @@ func (s *servers) serve() {
 		all.Go(func() { service.Run(ctx) })
 	}
 	all.Go(func() {
-		for sleep(ctx, 200*time.Millisecond) == nil {
+		for clock.Sleep(ctx, 200*time.Millisecond) == nil {
 			r := equality.Round{Time: time.Now(), Nodes: s.names, Pulses: map[string]equality.Pulse{}}
 			for name, node := range s.nodes {
 				_ = node.withSession(ctx, func(conn *mariadb.Conn) error { // then it has no pulse

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"holdfast/cluster/state"
+	"holdfast/internal/base/clock"
 	"holdfast/internal/rules/equality"
 	"holdfast/internal/rules/nodestate"
 	"holdfast/internal/system/mariadb"
@@ -44,7 +45,7 @@ func (c Comparison) markForTransfer(ctx context.Context, node string, cause []eq
 // transfer replaces the data of one node, and returns when all nodes are synced again.
 func (c Comparison) transfer(ctx context.Context, node string, cause []equality.Object) error {
 	for waited := 0; waited < 60 && c.WhyNoRestart() != "" && ctx.Err() == nil; waited++ {
-		_ = sleep(ctx, time.Second) // the verdict needs some seconds to follow the last join
+		_ = clock.Sleep(ctx, time.Second) // the verdict needs some seconds to follow the last join
 	}
 	if err := c.markForTransfer(ctx, node, cause); err != nil {
 		return err
@@ -55,7 +56,7 @@ func (c Comparison) transfer(ctx context.Context, node string, cause []equality.
 		if readError == nil && attributes[node][transferMark] == "" && c.RequireAll(ctx, c.Nodes) == nil {
 			return nil
 		}
-		err = sleep(ctx, time.Second)
+		err = clock.Sleep(ctx, time.Second)
 	}
 	return fmt.Errorf("the state transfer to %s has not ended; see pcs status: %w", node, err)
 }

@@ -12,6 +12,7 @@ import (
 	"strconv"
 	"time"
 
+	"holdfast/internal/base/clock"
 	"holdfast/internal/rules/equality"
 	"holdfast/internal/system/mariadb"
 	"holdfast/internal/system/vote"
@@ -122,7 +123,7 @@ func readMembers(ctx context.Context, conn *mariadb.Conn, column string) (member
 
 // switchVote switches at the time of a request, unless DDL has begun since the preparation, whose count the request has.
 func (n *Node) switchVote(ctx context.Context, conn *mariadb.Conn, r Request, a *Answer, value int) error {
-	if err := sleep(ctx, min(time.Until(r.At), 2*switchDelay)); err != nil {
+	if err := clock.Sleep(ctx, min(time.Until(r.At), 2*switchDelay)); err != nil {
 		return err
 	}
 	n.noteLock.Lock()

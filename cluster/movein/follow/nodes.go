@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"holdfast/internal/base/clock"
 	"holdfast/internal/base/sqltext"
 	"holdfast/internal/system/mariadb"
 )
@@ -24,9 +25,9 @@ const (
 // Announce shows the others that this follower is there, until ctx ends. It has a session of its own, because one
 // transaction of the old server can take minutes.
 func (f Follower) Announce(ctx context.Context) {
-	for ; ctx.Err() == nil; _ = sleep(ctx, interval) {
+	for ; ctx.Err() == nil; _ = clock.Sleep(ctx, interval) {
 		_ = withSession(ctx, f.Cluster, func(conn *mariadb.Conn) (err error) { // the next attempt follows
-			for ; err == nil; _ = sleep(ctx, interval) {
+			for ; err == nil; _ = clock.Sleep(ctx, interval) {
 				err = conn.Exec(ctx, "REPLACE INTO "+nodesTable+" VALUES ("+sqltext.QuoteText(f.Name)+", UNIX_TIMESTAMP(NOW(3)))")
 			}
 			return err
@@ -51,7 +52,7 @@ func (f Follower) Serve(ctx context.Context, log io.Writer) error {
 			}
 			last = err.Error()
 		}
-		if err := sleep(ctx, pause); err != nil {
+		if err := clock.Sleep(ctx, pause); err != nil {
 			return err
 		}
 	}

@@ -14,6 +14,7 @@ import (
 
 	"holdfast/cluster/movein/oldserver"
 	"holdfast/internal/base/atomicfile"
+	"holdfast/internal/base/clock"
 	"holdfast/internal/base/program"
 	"holdfast/internal/system/mariadb"
 )
@@ -88,7 +89,7 @@ func Start(ctx context.Context, cluster mariadb.Client, login string) (s Status,
 		return s, err
 	}
 	for begin := time.Now(); ; {
-		if err := sleep(ctx, interval); err != nil {
+		if err := clock.Sleep(ctx, interval); err != nil {
 			return s, err
 		}
 		s, err = ReadStatus(ctx, cluster)

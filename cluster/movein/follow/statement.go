@@ -14,6 +14,7 @@ import (
 	"holdfast/cluster/movein/compare"
 	"holdfast/cluster/movein/dump"
 	"holdfast/cluster/movein/oldserver"
+	"holdfast/internal/base/clock"
 	"holdfast/internal/base/sqltext"
 	"holdfast/internal/system/mariadb"
 )
@@ -63,7 +64,7 @@ func (t *Turn) refuse(e oldserver.Event, cause error) error {
 func (t *Turn) runOnce(ctx context.Context, e oldserver.Event, translation dump.Translation) error {
 	if t.Before != "" {
 		// After this commit, the statement of the earlier turn has ended on this node, or it will never begin.
-		if err := cmp.Or(sleep(ctx, 2*sendLimit), t.commit(ctx, t.conn, t.State)); err != nil {
+		if err := cmp.Or(clock.Sleep(ctx, 2*sendLimit), t.commit(ctx, t.conn, t.State)); err != nil {
 			return err
 		}
 	}
@@ -193,14 +194,4 @@ func readFingerprint(ctx context.Context, conn *mariadb.Conn, s sqltext.Tokens, 
 		}
 	}
 	return fmt.Sprintf("%x", hash.Sum(nil)), nil
-}
-
-// sleep waits for a time, or until ctx ends.
-func sleep(ctx context.Context, d time.Duration) error {
-	select {
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	case <-time.After(d):
-		return nil
-	}
 }
