@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"holdfast/internal/system/mariadb/options"
 	"holdfast/proxy/wire"
 )
 
@@ -85,15 +86,13 @@ func (s *Server) readContact() (observation, error) {
 	return o, nil
 }
 
-func parseSuspectTimeout(options string) time.Duration {
+// parseSuspectTimeout reads only this timer, because the lease must not become longer if another one is unreadable.
+func parseSuspectTimeout(providerOptions string) time.Duration {
 	const galeraDefault = 5 * time.Second
-	_, rest, _ := strings.Cut(options, "evs.suspect_timeout = PT")
-	value, _, _ := strings.Cut(rest, ";")
-	timeout, err := time.ParseDuration(strings.ToLower(value))
-	if err != nil {
-		return galeraDefault
+	if timeout, ok := options.ParsePeriod(options.ParseProvider(providerOptions).Map()["evs.suspect_timeout"]); ok {
+		return timeout
 	}
-	return timeout
+	return galeraDefault
 }
 
 // renewLease makes causal reads on the writer until ctx ends. They have a connection of their own, because DDL blocks them.
