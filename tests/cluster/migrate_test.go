@@ -56,13 +56,11 @@ func (f *fixture) runMigrate(t *testing.T, node string) {
 	f.checkExit(t, node, 0, findCommands(t, "upgrades.md", "holdfast-cluster migrate"))
 }
 
-// testUpgradeFromLastRelease follows the guide from the last release to this one, while chaos writes. To be short enough for
-// make test, it measures no planned move: holdfast-upgrade compares the interruptions with one.
-func testUpgradeFromLastRelease(t *testing.T) {
+// testUpgradeFromLastRelease follows the guide from the last release to this one, on the cluster of startOldCluster. It judges no
+// interruption, because make test also runs on slow machines: holdfast-upgrade compares them with a planned move.
+func testUpgradeFromLastRelease(t *testing.T, f *fixture) {
 	const directory = "/var/tmp/new"
-	f := startOldCluster(t, nil)
 	holder, others := f.holder(t)
-	begin := time.Now()
 	for i, node := range append(others, holder) {
 		for _, deb := range f.options.Debs {
 			must(t, f.CopyToNode(t.Context(), node, deb, filepath.Join(directory, filepath.Base(deb))))
@@ -79,17 +77,15 @@ func testUpgradeFromLastRelease(t *testing.T) {
 			})
 		}
 	}
-	f.checkInterruptionAgainst(t, "during the upgrade", begin, 1, maxSingleFailure, "slow failover")
 
 	f.runOnEachNode(t, withoutStore+"; "+withoutPackageLists)
-	begin = time.Now()
 	f.runMigrate(t, holder)
-	f.checkInterruptionAgainst(t, "during migrate", begin, 1, maxSingleFailure, "slow failover")
 	f.waitOneWriter(t)
 	f.checkIDs(t, lab.NodeNames()...)
 	f.checkNoFailedActions(t)
 	f.waitClusterStatus(t, holder, verdict.OK, "would survive")
 	f.checkExit(t, holder, 0, "holdfast-cluster check")
+	f.stopClient(t)
 }
 
 func (f *fixture) checkApplied(t *testing.T, when, want string) {

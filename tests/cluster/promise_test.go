@@ -14,7 +14,7 @@ import (
 func testPromises(t *testing.T) {
 	f := startOldCluster(t, nil)
 	f.runSteps(t, []step{
-		{"rolling upgrade from the last release", testRollingUpgrade},
+		{"rolling upgrade from the last release", testUpgradeFromLastRelease},
 		{"one writer in a planned move", func(t *testing.T, f *fixture) {
 			testDrainTimesOut(t, f)
 			f.run(t, "db1", "crm_resource", "--clear", "--resource", "vip")
