@@ -3,6 +3,7 @@ package cib
 import (
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/beevik/etree"
 )
@@ -80,10 +81,10 @@ func New(root *etree.Element) (*Document, error) {
 // Pacemaker does (pcmk__strip_xml_text in lib/common/xml.c). Positions in patchsets count only
 // these.
 func removeText(e *etree.Element) {
-	for i := len(e.Child) - 1; i >= 0; i-- {
-		if !isContent(e.Child[i]) {
+	for i, v := range slices.Backward(e.Child) {
+		if !isContent(v) {
 			e.RemoveChildAt(i)
-		} else if c, ok := e.Child[i].(*etree.Element); ok {
+		} else if c, ok := v.(*etree.Element); ok {
 			removeText(c)
 		}
 	}

@@ -61,14 +61,12 @@ func TestStateReadsACIB(t *testing.T) {
 			{NodeID: "2", Node: "db2", Resource: "vip", Entry: "vip_last_0", Action: "start", CallID: 31, Changed: time.Unix(1795438190, 0).UTC(), Exec: 143 * time.Millisecond, Queued: time.Millisecond, Transition: cib.Transition{Action: 9, Number: 14, DC: "dc"}, Magic: "0:0;9:14:0:dc"},
 			{NodeID: "2", Node: "db2", Resource: "vip", Entry: "vip_monitor_1000", Action: "monitor", Interval: time.Second, CallID: 33, Status: cib.StatusError, RC: 1, Changed: time.Unix(1795438195, 0).UTC(), Transition: cib.Transition{Action: 10, Number: 14, DC: "dc"}, Reason: "gone"},
 		},
-		Configuration: cib.Configuration{
-			Parameters: []cib.Parameter{{Resource: "vip", Name: "ip", Value: "192.0.2.1", IsPlain: true}},
-			Relations: []cib.Relation{
-				{ID: "cli-prefer-vip", Type: "rsc_location", Resources: []string{"vip"}, Node: "db2", Score: "INFINITY"},
-				{ID: "never-one", Type: "rsc_location", Resources: []string{"vip"}, Node: "db1", Score: "-INFINITY"},
-			},
-			AttributeSets: map[string]string{"1": "n1"},
+		Parameters: []cib.Parameter{{Resource: "vip", Name: "ip", Value: "192.0.2.1", IsPlain: true}},
+		Relations: []cib.Relation{
+			{ID: "cli-prefer-vip", Type: "rsc_location", Resources: []string{"vip"}, Node: "db2", Score: "INFINITY"},
+			{ID: "never-one", Type: "rsc_location", Resources: []string{"vip"}, Node: "db1", Score: "-INFINITY"},
 		},
+		AttributeSets: map[string]string{"1": "n1"},
 	}
 	if diff := cmp.Diff(want, s); diff != "" {
 		t.Errorf("-want +got:\n%s", diff)

@@ -43,8 +43,7 @@ func CodeOf(err error) Code {
 // exitReason returns the text of err for the operator. If err is a timeout, but not an [Error],
 // the text begins with the name of the action.
 func exitReason(action string, err error) string {
-	var e *Error
-	if errors.As(err, &e) {
+	if _, ok := errors.AsType[*Error](err); ok {
 		return err.Error()
 	}
 	if errors.Is(err, context.DeadlineExceeded) {

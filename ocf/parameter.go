@@ -3,6 +3,7 @@ package ocf
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -44,7 +45,9 @@ type Parameter struct {
 }
 
 // AtLeast returns a value for [Parameter.Min].
-func AtLeast(n int) *int { return &n }
+//
+//go:fix inline
+func AtLeast(n int) *int { return new(n) }
 
 // validate returns nil if value is valid. Otherwise the error names the parameter, the value and
 // the remedy. It does not contain the value of a secret parameter.
@@ -102,12 +105,7 @@ func parseBool(s string) (value, ok bool) {
 }
 
 func contains(list []string, s string) bool {
-	for _, x := range list {
-		if x == s {
-			return true
-		}
-	}
-	return false
+	return slices.Contains(list, s)
 }
 
 // Values has the parameters of one action. Its methods panic if the agent's table has no parameter

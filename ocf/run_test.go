@@ -29,7 +29,7 @@ func testAgent(run func(context.Context, *Request) (Code, error)) *Agent {
 	return &Agent{
 		Name: "test", Version: "1", Short: "An agent for tests", Long: "Does <what> it is told & no more.",
 		Parameters: []Parameter{
-			{Name: "count", Type: Integer, Default: "5", Min: AtLeast(1), Short: "How many"},
+			{Name: "count", Type: Integer, Default: "5", Min: new(1), Short: "How many"},
 			{Name: "flag", Type: Boolean, Default: "false", Short: "Whether"},
 			{Name: "mode", Type: String, Choices: []string{"a", "b"}, Short: "Which"},
 			{Name: "secret", Type: String, Secret: true, Short: "A password", Check: func(string) error { return errors.New("too short") }},

@@ -23,7 +23,7 @@ func TestUnattendedUpgradesSkipTheCluster(t *testing.T) {
 		t.Fatal(err)
 	}
 	blocked := func(name string) bool {
-		for _, pattern := range strings.Fields(string(out)) {
+		for pattern := range strings.FieldsSeq(string(out)) {
 			// unattended-upgrades uses re.match of Python, which matches only at the beginning.
 			if regexp.MustCompile("^(?:" + pattern + ")").MatchString(name) {
 				return true

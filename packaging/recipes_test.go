@@ -88,8 +88,8 @@ func TestSlowQueryRecipe(t *testing.T) {
 	socket := servertest.Start(t, "--skip-networking")
 	paths := strings.NewReplacer("/var/log/mysql", filepath.Dir(socket)+"/logs", "-o mysql", "-o nobody")
 	runScript(t, paths.Replace(recipe(t, `(?m)^# (install -d .*)`)))
-	options := strings.Split(paths.Replace(recipe(t, "(?s)```ini\n\\[mariadbd]\n(slow_query.*?)\n```")), "\n")
-	for _, option := range options {
+	options := strings.SplitSeq(paths.Replace(recipe(t, "(?s)```ini\n\\[mariadbd]\n(slow_query.*?)\n```")), "\n")
+	for option := range options {
 		query(t, socket, "SET GLOBAL "+regexp.MustCompile(`/.*`).ReplaceAllString(option, "'$0'"))
 	}
 	query(t, socket, "SELECT SLEEP(1.1); SELECT SLEEP(1.2)")

@@ -99,7 +99,7 @@ func TestCredentialHasAllGroups(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, group := range strings.Fields(string(out)) {
+	for group := range strings.FieldsSeq(string(out)) {
 		id, err := strconv.ParseUint(group, 10, 32)
 		if err != nil || !slices.Contains(credential.Groups, uint32(id)) {
 			t.Errorf("the groups %v do not contain %s, %v", credential.Groups, group, err)

@@ -121,9 +121,7 @@ func (f *fakeCluster) status() *pacemaker.Status {
 			continue
 		}
 		values := map[string]string{}
-		for k, v := range f.s.attrs[n.name] {
-			values[k] = v
-		}
+		maps.Copy(values, f.s.attrs[n.name])
 		st.Attributes[n.name] = values
 		if f.s.floatingIP == n.name {
 			st.Instances = append(st.Instances, pacemaker.Instance{Resource: "vip", Agent: "ocf:holdfast:IPaddr2", Node: n.name, Managed: true})

@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"maps"
 	"strings"
 	"testing"
 	"time"
@@ -288,9 +289,7 @@ func (s *simulation) runAction(node, action string, env ...string) (ocf.Code, st
 		"OCF_RESKEY_CRM_meta_interval":     "10000",
 		"OCF_RESOURCE_INSTANCE":            "galera",
 	}
-	for k, v := range n.env {
-		vars[k] = v
-	}
+	maps.Copy(vars, n.env)
 	for _, e := range env {
 		k, v, _ := strings.Cut(e, "=")
 		vars[k] = v

@@ -16,7 +16,6 @@ import (
 	"holdfast/agents/internal/admission"
 	"holdfast/agents/internal/badlink"
 	"holdfast/agents/internal/degraded"
-	"holdfast/agents/internal/disk"
 	"holdfast/agents/internal/floating"
 	"holdfast/agents/internal/lease"
 	"holdfast/agents/internal/longpoll"
@@ -59,7 +58,7 @@ func newDeps(s system.Settings) system.Deps {
 		Database: database, Appliers: monitor.Appliers{Local: database}, EndLockers: database.EndLockers,
 		Watcher: &process.Watcher{PIDFile: s.PIDFile, Socket: s.Socket},
 		Cluster: pacemaker.New(), Network: transfer.Network{User: s.User},
-		Files: &files.Files{Disk: disk.Disk{Datadir: s.Datadir, RedoLogDir: s.RedoLogDir}}, StateFile: &files.State{},
+		Files: &files.Files{Datadir: s.Datadir, RedoLogDir: s.RedoLogDir}, StateFile: &files.State{},
 		Host:    localHost{},
 		Clock:   monitor.SystemClock{},
 		Journal: serverlog.Journal{},

@@ -82,10 +82,10 @@ func clusterParameters() []ocf.Parameter {
 				"If one node fails, the other node continues alone as soon as the failed node is fenced or stopped. " +
 				"Transactions that only the failed node had stored are lost. " +
 				"If one server was stopped while the other one continued, the stopped server starts only after the other one, because only the other one has the newest data."},
-		{Name: "restart_after", Type: ocf.Integer, Default: "300", Min: ocf.AtLeast(10), Short: "Seconds until a hung server is restarted",
+		{Name: "restart_after", Type: ocf.Integer, Default: "300", Min: new(10), Short: "Seconds until a hung server is restarted",
 			Long: "A running server is restarted if it has been unfit without any progress for this many seconds, and another node is fit. " +
 				"The floating IP leaves it long before. A lock, read_only, missing accounts and a lack of connections never cause a restart."},
-		{Name: "tolerated_pause", Type: ocf.Integer, Min: ocf.AtLeast(0), Short: "Seconds of a pause or a network outage that restart no server",
+		{Name: "tolerated_pause", Type: ocf.Integer, Min: new(0), Short: "Seconds of a pause or a network outage that restart no server",
 			Long: "If a node pauses or the network is down for at most this many seconds, the agent waits until Galera has restored the primary component. " +
 				"By default, this is the pause that the running Corosync tolerates: token plus consensus, less 1.5 seconds. With 0, a server is restarted after one second outside of the primary component."},
 		{Name: "release_slow_node", Type: ocf.Boolean, Default: "true", Short: "Let the other nodes go on without a slow one",
@@ -100,7 +100,7 @@ func clusterParameters() []ocf.Parameter {
 		{Name: "short_wait", Type: ocf.Boolean, Default: "true", Short: "Exclude a dead server sooner",
 			Long: "If the server of a peer dies, the monitor lowers evs.suspect_timeout for a moment, so that commits continue sooner. " +
 				"With false, commits wait for the whole evs.suspect_timeout."},
-		{Name: "max_backlog", Type: ocf.Integer, Default: "1024", Min: ocf.AtLeast(1), Short: "Megabytes that a slow node may fall behind",
+		{Name: "max_backlog", Type: ocf.Integer, Default: "1024", Min: new(1), Short: "Megabytes that a slow node may fall behind",
 			Long: "All nodes store the write-sets that a slow node has not applied yet. If these exceed gcache.size by this many megabytes, " +
 				"the slow server is killed, and joins again. Each write-set counts as one kilobyte at least."},
 		{Name: "overwrite_inconsistent", Type: ocf.Boolean, Default: "false", Short: "Overwrite the data of an outvoted node that cannot be kept",

@@ -95,7 +95,7 @@ func addressAttributes(a plan.Address, o addressOptions) []*nl.RtAttr {
 	}
 	if o.preferred != math.MaxUint32 {
 		valid := cmp.Or(uint32(o.lifetime.Seconds()), math.MaxUint32)
-		lifetimes := nl.IfaCacheInfo{IfaCacheinfo: unix.IfaCacheinfo{Valid: valid, Prefered: o.preferred}} //nolint:misspell // the kernel's spelling
+		lifetimes := nl.IfaCacheInfo{Valid: valid, Prefered: o.preferred} //nolint:misspell // the kernel's spelling
 		list = append(list, nl.NewRtAttr(unix.IFA_CACHEINFO, lifetimes.Serialize()))
 	}
 	if o.metric != 0 {
@@ -133,7 +133,7 @@ func (netlinkKernel) SetLinkUp(name string) error {
 	if err != nil {
 		return err
 	}
-	if err := netlink.LinkSetUp(&netlink.Device{LinkAttrs: netlink.LinkAttrs{Index: index}}); err != nil {
+	if err := netlink.LinkSetUp(&netlink.Device{Index: index}); err != nil {
 		return fmt.Errorf("set the interface %s up: %w", name, err)
 	}
 	return nil

@@ -97,24 +97,24 @@ has.`,
 func announceParameters() []ocf.Parameter {
 	return []ocf.Parameter{
 		{
-			Name: "arp_count", Type: ocf.Integer, Default: "5", Min: ocf.AtLeast(1),
+			Name: "arp_count", Type: ocf.Integer, Default: "5", Min: new(1),
 			Short: "Announcements after start",
 			Long: `The number of announcements after a start. Start does not wait until all of them have been
 sent.`,
 		},
 		{
-			Name: "arp_interval", Type: ocf.Integer, Default: "200", Min: ocf.AtLeast(1),
+			Name: "arp_interval", Type: ocf.Integer, Default: "200", Min: new(1),
 			Short: "Milliseconds between announcements",
 			Long:  "The time between two announcements, in milliseconds.",
 		},
 		{
-			Name: "arp_count_refresh", Type: ocf.Integer, Default: "0", Min: ocf.AtLeast(0),
+			Name: "arp_count_refresh", Type: ocf.Integer, Default: "0", Min: new(0),
 			Short: "Announcements at each monitor",
 			Long: `The number of announcements that each monitor sends. Set this parameter if switches or routers lose the
 floating IP from their tables, or learn a wrong location for it.`,
 		},
 		{
-			Name: "arp_late", Type: ocf.Integer, Default: "5", Min: ocf.AtLeast(0),
+			Name: "arp_late", Type: ocf.Integer, Default: "5", Min: new(0),
 			Short: "Seconds until the announcements are repeated",
 			Long: `The time between a start and the repetition of its arp_count announcements, in seconds.
 The first monitor after this time repeats the announcements once. Switches can drop the first
@@ -176,12 +176,12 @@ again. Only for IPv4.`,
 does not use the floating IP as the source address of its own connections.`,
 		},
 		{
-			Name: "lvs_ipv6_addrlabel_value", Type: ocf.Integer, Default: "99", Min: ocf.AtLeast(0),
+			Name: "lvs_ipv6_addrlabel_value", Type: ocf.Integer, Default: "99", Min: new(0),
 			Short: "Value of the IPv6 address label",
 			Long:  "The address label that lvs_ipv6_addrlabel adds.",
 		},
 		{
-			Name: "metric", Type: ocf.Integer, Default: "0", Min: ocf.AtLeast(0),
+			Name: "metric", Type: ocf.Integer, Default: "0", Min: new(0),
 			Short: "Metric of the route for the prefix",
 			Long: `The metric of the route that the kernel adds for the network prefix of the floating IP. With 0, the
 kernel uses its default. If several routes lead to this network, the kernel uses the route with the
@@ -189,7 +189,7 @@ lowest metric. So set a high metric if the node should continue to use the route
 metric has no effect for an IPv4 address if the node already has a route for the same network prefix.`,
 		},
 		{
-			Name: "proto", Type: ocf.Integer, Default: "0", Min: ocf.AtLeast(0),
+			Name: "proto", Type: ocf.Integer, Default: "0", Min: new(0),
 			Short: "Protocol number of the address",
 			Long: `A number from 0 to 255 that the command ip address shows as the origin of the floating IP,
 so that other programs can recognise addresses that Pacemaker manages. This parameter needs Linux 5.18 or later.`,
@@ -204,14 +204,14 @@ end_connections, a client notices only at its next request that the floating IP 
 answer waits for ever. The connections always end if the floating IP is colocated with ocf:holdfast:galera.`,
 		},
 		{
-			Name: "drain_timeout", Type: ocf.Integer, Default: "500", Min: ocf.AtLeast(0),
+			Name: "drain_timeout", Type: ocf.Integer, Default: "500", Min: new(0),
 			Short: "Milliseconds for open transactions before a planned move",
 			Long: `Stop waits up to this time, in milliseconds, until the open transactions of the clients have finished.
 Meanwhile the node refuses new connections. Stop does not wait after a failure, or with 0. This parameter works only if
 the floating IP is colocated with ocf:holdfast:galera.`,
 		},
 		{
-			Name: "catch_up_timeout", Type: ocf.Integer, Default: "500", Min: ocf.AtLeast(0),
+			Name: "catch_up_timeout", Type: ocf.Integer, Default: "500", Min: new(0),
 			Short: "Milliseconds for the server to catch up before start",
 			Long: `Start waits up to this time, in milliseconds, until the Galera server of the node has applied the writes that
 other nodes have acknowledged. Then it adds the floating IP. If that is colocated with ocf:holdfast:galera, and the server

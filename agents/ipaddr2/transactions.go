@@ -23,15 +23,15 @@ func (a *agent) readSessions(ctx context.Context) ([]plan.Session, error) {
 	if err != nil {
 		return nil, fmt.Errorf("list the transactions: %w", err)
 	}
-	status := ""
+	var status strings.Builder
 	for _, row := range rows {
-		status += row[len(row)-1]
+		status.WriteString(row[len(row)-1])
 	}
 	processes, err := conn.Query("SHOW PROCESSLIST")
 	if err != nil {
 		return nil, fmt.Errorf("list the sessions: %w", err)
 	}
-	return parseSessions(processes, status), nil
+	return parseSessions(processes, status.String()), nil
 }
 
 // parseSessions returns the sessions of TCP clients in the results of SHOW PROCESSLIST and SHOW ENGINE INNODB STATUS.

@@ -26,12 +26,12 @@ func parseCIB(t *testing.T, resources string, nodes ...string) *cib.Document {
 var earlyVIP = floating.Resource{ID: "vip", IsEarly: true}
 
 func placementOf(state cib.State, node string, resources ...floating.Resource) placement {
-	return placement{Nodes: floating.Nodes{State: state, Own: node}, Configuration: floating.Configuration{Resources: resources}}
+	return placement{State: state, Own: node, Resources: resources}
 }
 
 // pairs returns the elements for words of the form NAME=VALUE.
 func pairs(owner, words string) (xml string) {
-	for _, word := range strings.Fields(words) {
+	for word := range strings.FieldsSeq(words) {
 		name, value, _ := strings.Cut(word, "=")
 		xml += fmt.Sprintf(`<nvpair id="%s-%s" name=%q value=%q/>`, owner, name, name, value)
 	}

@@ -68,7 +68,7 @@ func newService(system system, directory string) *service {
 		system: system, directory: directory, saved: loadState(directory), servers: lease.ReadServers(directory),
 		publisher: publisher{system: system}, clients: share.Service{Directory: directory, Leases: make(chan share.Lease, maxLeases)},
 		simulated: make(chan forecasts, 1), silences: make(chan bool), links: links.NewTester(),
-		database: &database{Server: admission.Server{Directory: directory}},
+		database: &database{Directory: directory},
 	}
 	s.views, s.isReady = loadViewQueue(directory, s.saved.LastView), s.database.isReady
 	s.sessions = &sessionKeeper{database: s.database, requests: make(chan chan struct{})}

@@ -41,7 +41,7 @@ func TestRange(t *testing.T) {
 			}
 			return at
 		}
-		l, first, err := readRange(t.Context(), binlogtest.WriteAll(t, test.files), server.LogState{Layout: server.Layout{Domain: 1}}, unsuitableSince)
+		l, first, err := readRange(t.Context(), binlogtest.WriteAll(t, test.files), server.LogState{Domain: 1}, unsuitableSince)
 		got := fmt.Sprintf("%d-%d from file %d, last %s, until %d", l.From.Seqno, l.To.Seqno, first+1, l.Last, l.Time.Second())
 		if err != nil && !strings.Contains(err.Error(), test.want) || err == nil && got != test.want {
 			t.Errorf("%s: %s, %v; want %s", test.name, got, err, test.want)

@@ -76,7 +76,7 @@ func (h Restorer) restoreData(ctx context.Context, kind datadir.Kind, o Options)
 	}
 	// This took hours, in which other nodes may have failed. So continue like a repeated command, which
 	// checks the nodes again.
-	return h.restoreData(ctx, kind, Options{Point: Point{AcceptsLoss: o.AcceptsLoss}, Yes: true})
+	return h.restoreData(ctx, kind, Options{AcceptsLoss: o.AcceptsLoss, Yes: true})
 }
 
 // continueRestore replaces the data of the servers by the restored ones, which are ready.

@@ -23,11 +23,12 @@ func (s *Server) rebuildMovedTables(ctx context.Context) error {
 		return err
 	}
 	const hasDataDirectory = "FLAG & 64"
-	query := "SELECT DISTINCT QUOTED_NAME FROM " + server.InnoDBTables() + " WHERE " + hasDataDirectory + " AND NAME NOT REGEXP BINARY '/(#sql|FTS_[0-9a-f]{16}_)';"
+	var query strings.Builder
+	query.WriteString("SELECT DISTINCT QUOTED_NAME FROM " + server.InnoDBTables() + " WHERE " + hasDataDirectory + " AND NAME NOT REGEXP BINARY '/(#sql|FTS_[0-9a-f]{16}_)';")
 	for _, path := range partitioned {
-		query += "SELECT " + server.NameOfFile(sqltext.QuoteText(path)) + ";"
+		query.WriteString("SELECT " + server.NameOfFile(sqltext.QuoteText(path)) + ";")
 	}
-	rows, err := s.QueryLong(ctx, query)
+	rows, err := s.QueryLong(ctx, query.String())
 	if err != nil {
 		return err
 	}

@@ -14,14 +14,13 @@ import (
 	"testing"
 
 	"holdfast/backup/server"
-	"holdfast/internal/system/mariadb"
 )
 
 func TestReplay(t *testing.T) {
 	s := newSource(t, "log_bin_trust_function_creators = ON", "collation_server = utf8mb4_unicode_ci", "innodb_default_row_format = compact")
 	s.Query(t, `CREATE DATABASE shop; CREATE TABLE shop.t (id INT PRIMARY KEY, v LONGBLOB); CREATE DATABASE socket;
 		CREATE USER admin@localhost; GRANT ALL ON *.* TO admin@localhost WITH GRANT OPTION;`)
-	admin := server.Client{Client: mariadb.Client{Options: []string{s.Option(), "--user=admin"}}}
+	admin := server.Client{Options: []string{s.Option(), "--user=admin"}}
 
 	t.Run("events keep their status and never run", func(t *testing.T) {
 		s.Query(t, `CREATE EVENT shop.ended ON SCHEDULE EVERY 1 SECOND ENDS NOW() + INTERVAL 1 SECOND DO INSERT INTO shop.t VALUES (-1, '');

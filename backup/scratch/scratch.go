@@ -116,7 +116,7 @@ func Start(ctx context.Context, r program.Runner, datadir string) (*Server, erro
 	if s.directory, err = os.Open(datadir); err != nil {
 		return nil, err
 	}
-	s.Client = server.Client{Client: mariadb.Client{Runner: r, Options: []string{"--no-defaults", "--socket=" + s.socket(), "--user=" + loginUser}}}
+	s.Client = server.Client{Runner: r, Options: []string{"--no-defaults", "--socket=" + s.socket(), "--user=" + loginUser}}
 	s.process.Stderr = s.log
 	if err := s.launch(p); err != nil {
 		return nil, errors.Join(program.Error(ctx, "mariadbd", err, ""), s.directory.Close())

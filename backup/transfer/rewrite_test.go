@@ -30,7 +30,7 @@ func TestMove(t *testing.T) {
 		{text: "EXECUTE IMMEDIATE 'DELETE FROM shops'", want: same},
 	} {
 		s, got := sqltext.Split(c.text, c.sqlMode), leftOut
-		if m.apply(s, &object{entry: entry{kind: c.kind}, text: c.text}) {
+		if m.apply(s, &object{kind: c.kind, text: c.text}) {
 			got = strings.Replace(s.String(), c.text, same, 1)
 		}
 		if got != c.want {

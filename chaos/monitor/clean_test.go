@@ -148,7 +148,7 @@ func TestPrepare(t *testing.T) {
 		t.Run(test.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				o := powerCut(t)
-				target := &recoveringCluster{fakeTarget: fakeTarget{record: test.record}, fails: test.fails, start: time.Now(), healthy: string(healthy)}
+				target := &recoveringCluster{record: test.record, fails: test.fails, start: time.Now(), healthy: string(healthy)}
 				o.origin, o.holder, o.streak = time.Now(), "db1", outage.Streak{Threshold: o.config.Threshold}
 				o.config.Before, o.config.Limit, o.config.WriteError = 3*time.Second, time.Minute, func() error { return nil }
 				o.config.Resource, o.config.Target = "vip", target

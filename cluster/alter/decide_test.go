@@ -17,7 +17,7 @@ type scene struct {
 }
 
 func newScene(state schemachange.State) *scene {
-	s := &scene{situation: situation{Round: Round{Count: 3, Holder: "db1", Members: map[string]Member{}}, cluster: "uuid"}}
+	s := &scene{Count: 3, Holder: "db1", Members: map[string]Member{}, cluster: "uuid"}
 	s.jobs = []schemachange.Job{{
 		ID: "1", Kind: schemachange.AddIndexes, Table: sqltext.TableName{Database: "shop", Table: "orders"}, State: state,
 		Details: schemachange.Details{Cluster: "uuid"},

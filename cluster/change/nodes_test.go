@@ -21,7 +21,7 @@ func changedCluster(t *testing.T, before, after string) *world {
 
 func lose(nodes string) func(*world) {
 	return func(w *world) {
-		for _, node := range strings.Fields(nodes) {
+		for node := range strings.FieldsSeq(nodes) {
 			w.node(node).switchOff()
 		}
 	}

@@ -28,7 +28,7 @@ func (w *world) upgradeRelease(node, message string) *process {
 
 // haveUpgraded sets up the state after the upgrade of nodes.
 func (w *world) haveUpgraded(nodes string) {
-	for _, node := range strings.Fields(nodes) {
+	for node := range strings.FieldsSeq(nodes) {
 		m := w.node(node)
 		m.files[state.OSReleaseFile], m.hasOldTables = file{text: "VERSION_CODENAME=trixie\n"}, false
 		m.write(sources, NewRelease)

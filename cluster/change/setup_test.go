@@ -184,7 +184,7 @@ func TestInit(t *testing.T) {
 	t.Parallel()
 	w := newMachines(t, threeNodes, "")
 	run := func(address string, isForced bool) *process {
-		task := Task{Node: "db1", Options: Options{Force: isForced}}
+		task := Task{Node: "db1", Force: isForced}
 		p := &process{machine: w.node("db1"), command: "init", task: task, plan: task.Init(config.File, map[string]string{
 			"CLUSTER_NAME": "shop", "NODES": "db1=192.0.2.1 db2=192.0.2.2 db3=192.0.2.3", "ADDRESS": address, "FENCE_AGENT": "fence_ipmilan",
 		}, []string{"password=hidden", "db1:ip=2001:db8::1", "db2:ip=2001:db8::2", "db3:ip=2001:db8::3"})}

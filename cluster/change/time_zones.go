@@ -1,6 +1,7 @@
 package change
 
 import (
+	"strings"
 	"time"
 
 	"holdfast/cluster/state"
@@ -17,14 +18,14 @@ AND TABLE_NAME IN ('time_zone', 'time_zone_name', 'time_zone_transition', 'time_
 func (t Task) replicateTimeZones() step.Plan {
 	return step.If(!t.AllowNonInnoDB, step.Decide(func(o *state.Observation) step.Plan {
 		rows, _ := o.Query(timeZoneQuery, time.Minute) // the findings of setup have the error
-		var statements string
+		var statements strings.Builder
 		for _, row := range rows {
-			statements += "ALTER TABLE mysql." + row[0] + " ENGINE=InnoDB; "
+			statements.WriteString("ALTER TABLE mysql." + row[0] + " ENGINE=InnoDB; ")
 		}
-		if statements == "" {
+		if statements.String() == "" {
 			return nil
 		}
-		return step.Change("the tables of the time zones converted to InnoDB", o.Statement(statements)...)
+		return step.Change("the tables of the time zones converted to InnoDB", o.Statement(statements.String())...)
 	}))
 }
 

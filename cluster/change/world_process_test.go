@@ -40,10 +40,9 @@ func (p *process) kill() {
 func (w *world) start(node, command string) *process {
 	words := strings.Fields(command)
 	has := func(option string) bool { return slices.Contains(words, option) }
-	t := Task{Settings: w.settings, Node: node, Action: words[0], Work: "/tmp/work", Options: Options{
+	t := Task{Settings: w.settings, Node: node, Action: words[0], Work: "/tmp/work",
 		DryRun: has("--dry-run"), AllowReadOnly: has("--allow-read-only"), Force: has("--force"), Reboot: has("--reboot"),
-		Confirmed: has("--yes"), HasOtherBackup: has("--other-backup"),
-	}}
+		Confirmed: has("--yes"), HasOtherBackup: has("--other-backup")}
 	p := &process{machine: w.node(node), command: command, task: t}
 	switch {
 	case has("--all"):
@@ -232,7 +231,7 @@ func (w *world) pass(d time.Duration) {
 // do runs a command on one node after another. It returns the last process.
 func (w *world) do(nodes, command string) (p *process) {
 	w.t.Helper()
-	for _, node := range strings.Fields(nodes) {
+	for node := range strings.FieldsSeq(nodes) {
 		if p != nil {
 			p.succeeds()
 		}

@@ -94,7 +94,7 @@ func address(node string) string { return "192.0.2." + strings.TrimPrefix(node, 
 func (w *world) configure(nodes, more string) {
 	w.t.Helper()
 	var words []string
-	for _, node := range strings.Fields(nodes) {
+	for node := range strings.FieldsSeq(nodes) {
 		if !strings.Contains(node, "=") {
 			node += "=" + address(node)
 		}

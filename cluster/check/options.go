@@ -160,7 +160,7 @@ func (c *checker) runningValue(name string) (string, bool) {
 // checkOverriddenOptions finds other values for the options without which a server does not join, or its data can differ.
 func (c *checker) checkOverriddenOptions() {
 	own, all := c.o.OwnOptions(), c.o.Options()
-	for _, name := range strings.Fields("wsrep_on wsrep_provider wsrep_cluster_name wsrep_node_address binlog_format innodb_autoinc_lock_mode") {
+	for name := range strings.FieldsSeq("wsrep_on wsrep_provider wsrep_cluster_name wsrep_node_address binlog_format innodb_autoinc_lock_mode") {
 		if own != nil && all.Get(name) != own.Get(name) {
 			c.wrongf("%s=%s in %s overrides the value %s of %s, which the cluster needs; remove the option from %[3]s", name, all.Get(name), c.o.FileWith(name), own.Get(name), state.OptionFileName)
 		}

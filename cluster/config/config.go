@@ -95,7 +95,7 @@ func Parse(path, text, hostname string) (Settings, error) {
 	if err != nil {
 		return Settings{}, Errorf("%s %w", path, err)
 	}
-	p := parser{Settings: Settings{values: defaults(), inFile: map[string]bool{}}}
+	p := parser{values: defaults(), inFile: map[string]bool{}}
 	for _, warning := range file.Warnings {
 		p.Warnings = append(p.Warnings, path+" "+warning)
 	}

@@ -74,7 +74,7 @@ func Merge(text string, base, edited Lines) (merged string, conflicts []string, 
 		return text, nil, nil
 	}
 	lines, _ := settings.Lines(text) // Parse has the same error
-	var added string
+	var added strings.Builder
 	for _, key := range keys {
 		if own.value(key) != base.value(key) {
 			conflicts = append(conflicts, key)
@@ -82,8 +82,8 @@ func Merge(text string, base, edited Lines) (merged string, conflicts []string, 
 		if i := slices.IndexFunc(file.Assignments, func(a settings.Assignment) bool { return a.Key == key }); i >= 0 {
 			lines[file.Assignments[i].Line-1] = edited[key].Text
 		} else {
-			added += edited[key].Text + "\n"
+			added.WriteString(edited[key].Text + "\n")
 		}
 	}
-	return strings.TrimRight(strings.Join(lines, "\n"), "\n") + "\n" + added, conflicts, nil
+	return strings.TrimRight(strings.Join(lines, "\n"), "\n") + "\n" + added.String(), conflicts, nil
 }

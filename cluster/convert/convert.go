@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -129,11 +130,12 @@ func (c *Cluster) convertAll(ctx context.Context, found listing, o Options, resu
 }
 
 func (v Conversion) describe(verb string) string {
-	text := fmt.Sprintf("%s %s from %s, with the rows of %s (%d)", verb, v.Table, v.Engine, v.Node, v.Rows)
+	var text strings.Builder
+	text.WriteString(fmt.Sprintf("%s %s from %s, with the rows of %s (%d)", verb, v.Table, v.Engine, v.Node, v.Rows))
 	for _, s := range v.Saved {
-		text += fmt.Sprintf("; the rows of %s (%d) are kept in the table %s", s.Node, s.Rows, s.Table)
+		text.WriteString(fmt.Sprintf("; the rows of %s (%d) are kept in the table %s", s.Node, s.Rows, s.Table))
 	}
-	return text
+	return text.String()
 }
 
 // plan compares the copies of a table.

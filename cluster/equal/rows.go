@@ -191,11 +191,12 @@ const rewrittenBytes = 4 << 20
 
 // split divides a range, whose rows are those of from, into pieces that end at a row. So no piece locks the end of the table.
 func (t table) split(ctx context.Context, conn *mariadb.Conn, r keyRange, from string) (pieces []string, err error) {
-	size := "0"
+	var size strings.Builder
+	size.WriteString("0")
 	for _, c := range t.columns {
-		size += " + IFNULL(LENGTH(" + nameOf(c) + "), 0)"
+		size.WriteString(" + IFNULL(LENGTH(" + nameOf(c) + "), 0)")
 	}
-	rows, err := conn.Query(ctx, "SELECT "+size+", "+list(t.key, literalOf)+" FROM "+from)
+	rows, err := conn.Query(ctx, "SELECT "+size.String()+", "+list(t.key, literalOf)+" FROM "+from)
 	for i, bytes := 0, 0; err == nil && i < len(rows); i++ {
 		n, _ := strconv.Atoi(rows[i][0]) // the server prints numbers
 		if bytes += n; bytes >= rewrittenBytes || i == len(rows)-1 {

@@ -24,7 +24,7 @@ import (
 
 func newRunner() (*Runner, *strings.Builder) {
 	var out strings.Builder
-	return &Runner{Machine: Machine{Node: "db1"}, Stdout: &out, Stderr: &out}, &out
+	return &Runner{Node: "db1", Stdout: &out, Stderr: &out}, &out
 }
 
 func must(t *testing.T, err error) {

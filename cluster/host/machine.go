@@ -53,7 +53,7 @@ func Local() (Machine, error) {
 		_ = os.Setenv("HOME", "/root")
 	}
 	// MariaDB's programs would read other option files than the server, and galera-certificate would write other files.
-	for _, name := range strings.Fields("MYSQL_HOME MARIADB_HOME MYSQL_GROUP_SUFFIX MARIADB_GROUP_SUFFIX SECRET CERTIFICATE OPTION_FILE") {
+	for name := range strings.FieldsSeq("MYSQL_HOME MARIADB_HOME MYSQL_GROUP_SUFFIX MARIADB_GROUP_SUFFIX SECRET CERTIFICATE OPTION_FILE") {
 		_ = os.Unsetenv(name)
 	}
 	name, err := os.Hostname()

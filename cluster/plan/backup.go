@@ -34,19 +34,20 @@ func BackupFiles(s config.Settings, o *state.Observation) (files []BackupFile, c
 	if strings.TrimSpace(o.Read(b.PasswordFile)) == "" {
 		files = append(files, BackupFile{b.PasswordFile, b.Password + "\n"})
 	}
-	text := backupHeader
+	var text strings.Builder
+	text.WriteString(backupHeader)
 	for _, line := range backupLines(b) {
-		text += strings.Replace(line, "=", `="`, 1) + "\"\n"
+		text.WriteString(strings.Replace(line, "=", `="`, 1) + "\"\n")
 	}
-	if text == old {
+	if text.String() == old {
 		return files, ""
 	}
 	if len(b.Options) > 0 && o.HasProgram("holdfast-backup") { // with a file that it refuses, all backups would stop
-		if r := o.Run(state.Command{Args: []string{"holdfast-backup", "check-settings", "--settings", "/dev/stdin"}, Stdin: text}); !r.OK() {
+		if r := o.Run(state.Command{Args: []string{"holdfast-backup", "check-settings", "--settings", "/dev/stdin"}, Stdin: text.String()}); !r.OK() {
 			return nil, "holdfast-backup refuses the backup.conf with BACKUP_OPTIONS, so correct that setting: " + strings.TrimPrefix(r.Tail(1), "holdfast-backup: /dev/stdin: ")
 		}
 	}
-	return append(files, BackupFile{state.BackupSettingsFile, text}), ""
+	return append(files, BackupFile{state.BackupSettingsFile, text.String()}), ""
 }
 
 // HasLeftBackupFile reports whether this node has the backup.conf of a BACKUP_STORE that the settings no longer have.

@@ -22,10 +22,10 @@ func TestOnlyTheBuilderIsWorkedOn(t *testing.T) {
 		{"catches up", true, "catches up", true},
 		{"copies the table while it serves", false, "copies", false},
 	} {
-		r := Reading{Cluster: state.Cluster{Status: &pacemaker.Status{}}, Peers: Peers{Reports: map[string]state.Report{"db2": {
+		r := Reading{Cluster: state.Cluster{Status: &pacemaker.Status{}}, Reports: map[string]state.Report{"db2": {
 			Equality: &equality.Pulse{IsAltering: test.isLocal},
 			Alter:    &schemachange.Pulse{Part: schemachange.Part{Job: "a", Activity: test.activity}},
-		}}}}
+		}}}
 		if got := r.isWorkedOn("db2"); got != test.want || r.isWorkedOn("db3") {
 			t.Errorf("a node that %s: %t, want %t; one without a report: %t", test.name, got, test.want, r.isWorkedOn("db3"))
 		}

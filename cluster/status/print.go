@@ -86,11 +86,12 @@ func printTable(out io.Writer, heading string, nodes []Node, cells func(Node) []
 	table := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(table, "\n"+heading)
 	for _, n := range nodes {
-		row := n.Name
+		var row strings.Builder
+		row.WriteString(n.Name)
 		for _, cell := range cells(n) {
-			row += "\t" + cmp.Or(cell, "-")
+			row.WriteString("\t" + cmp.Or(cell, "-"))
 		}
-		fmt.Fprintln(table, row)
+		fmt.Fprintln(table, row.String())
 	}
 	table.Flush()
 }

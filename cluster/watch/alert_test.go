@@ -48,9 +48,8 @@ func TestAlertCommand(t *testing.T) {
 		running.Go(func() { a.run(ctx) })
 		for ; ctx.Err() == nil && readLedger(m, file, "")["k"].Level != step.level; time.Sleep(time.Millisecond) {
 			now = now.Add(time.Second)
-			a.offer(status.Status{Verdict: verdict.Verdict{
-				Time: now, Level: step.level, Summary: "status", CanCommit: true, Problems: step.problems,
-			}}, nil, 0)
+			a.offer(status.Status{
+				Time: now, Level: step.level, Summary: "status", CanCommit: true, Problems: step.problems}, nil, 0)
 		}
 		cancel()
 		running.Wait()

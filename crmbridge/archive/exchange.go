@@ -58,7 +58,7 @@ func (k *Keeper) Answer(text string) []byte {
 		k.settle(0)
 	}
 	host, _ := os.Hostname() // then a report also reads the journal
-	a := answer{Peer: Peer{Node: k.node, Host: host, HasJournal: k.hasJournal()}}
+	a := answer{Node: k.node, Host: host, HasJournal: k.hasJournal()}
 	unsaved := k.unsavedFiles() // before the store is read, because they move there
 	if len(q.Wanted) > 0 {
 		a.Files = k.wantedFiles(q.Wanted, unsaved)

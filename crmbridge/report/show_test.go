@@ -70,11 +70,11 @@ func TestClockText(t *testing.T) {
 		clock incident.ClockState
 		want  string
 	}{
-		{incident.ClockState{Clock: incident.Clock{Synchronised: true, MaxError: 1500 * time.Microsecond}}, "synchronised, maximum error 1.5ms"},
-		{incident.ClockState{Clock: incident.Clock{Stepped: -time.Hour}}, "not synchronised; do not compare times of this node with times of other nodes; the clock was changed by -1h0m0s during the incident or up to ten seconds before"},
-		{incident.ClockState{Clock: incident.Clock{Unread: "operation not permitted"}}, "state of the clock unknown: operation not permitted"},
+		{incident.ClockState{Synchronised: true, MaxError: 1500 * time.Microsecond}, "synchronised, maximum error 1.5ms"},
+		{incident.ClockState{Stepped: -time.Hour}, "not synchronised; do not compare times of this node with times of other nodes; the clock was changed by -1h0m0s during the incident or up to ten seconds before"},
+		{incident.ClockState{Unread: "operation not permitted"}, "state of the clock unknown: operation not permitted"},
 		{
-			incident.ClockState{Clock: incident.Clock{Synchronised: true}, Read: incident.Moment{Wall: noon, Mono: 90 * time.Second, Boot: "5df5"}},
+			incident.ClockState{Synchronised: true, Read: incident.Moment{Wall: noon, Mono: 90 * time.Second, Boot: "5df5"}},
 			"synchronised, maximum error 0s; 12:00:00.000 is the monotonic time [90.000000] of the boot 5df5",
 		},
 	} {

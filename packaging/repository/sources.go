@@ -28,12 +28,13 @@ func sourceURL(given, directory string) (string, error) {
 // sourcesFile returns a package source in the format deb822 of sources.list(5). It contains the public key, so that a machine
 // needs only one file, and trusts the key only for this source.
 func sourcesFile(address, suite, publicKey string) string {
-	text := fmt.Sprintf("Types: deb\nURIs: %s\nSuites: %s\nComponents: %s\nSigned-By:\n", address, suite, component)
+	var text strings.Builder
+	text.WriteString(fmt.Sprintf("Types: deb\nURIs: %s\nSuites: %s\nComponents: %s\nSigned-By:\n", address, suite, component))
 	for line := range strings.Lines(publicKey) {
 		if line == "\n" { // an empty line would end the stanza
 			line = ".\n"
 		}
-		text += " " + line
+		text.WriteString(" " + line)
 	}
-	return text
+	return text.String()
 }

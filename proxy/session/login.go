@@ -70,7 +70,7 @@ func (s *Session) admit() error {
 		return errClientGone
 	}
 	if err == nil {
-		err = s.sendAnswer(&answer{OK: wire.OK{Status: s.state.status, Info: s.certificateProof()}})
+		err = s.sendAnswer(&answer{Status: s.state.status, Info: s.certificateProof()})
 	}
 	if err == nil && login.Capabilities&mysql.CLIENT_COMPRESS != 0 {
 		s.client.Release()
@@ -230,5 +230,5 @@ func (s *Session) changeUser(r *request) error {
 	s.returnMark()
 	s.login, s.password, s.isWriter = r.newUser.login, r.newUser.password, false
 	s.shared.Store(&peer{user: s.login.User, server: s.server})
-	return s.sendAnswer(&answer{OK: wire.OK{Status: s.state.status}})
+	return s.sendAnswer(&answer{Status: s.state.status})
 }

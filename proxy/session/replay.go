@@ -120,7 +120,7 @@ func (s *Session) examineReplayError(code uint16) error {
 	if err != nil {
 		return err
 	}
-	if !isByDDL || !canRunAgain(&s.state, &s.transaction, &request{Statement: statement.Statement{Kind: statement.Read}}) {
+	if !isByDDL || !canRunAgain(&s.state, &s.transaction, &request{Kind: statement.Read}) {
 		return errDiffers
 	}
 	err = s.repeatAfterAborts(s.checkEngines)

@@ -198,7 +198,7 @@ func (p *parser) parseCreate() {
 	p.skipAll("IF", "NOT", "EXISTS")
 	if table, _ := p.parseTable(); isTemporary {
 		p.Traits |= SetsVariables
-		p.addEffect(Effect{Holding: Holding{Class: TemporaryTable, Database: table.Database, Name: table.Name}})
+		p.addEffect(Effect{Class: TemporaryTable, Database: table.Database, Name: table.Name})
 	}
 	for p.token.typ != end && !p.isAny("SELECT", "WITH", "VALUES") {
 		p.advance()
@@ -220,7 +220,7 @@ func (p *parser) parseDrop() {
 	p.skipAll("IF", "EXISTS")
 	for hasMore := true; hasMore && len(p.Effects) < maxItems; hasMore = p.acceptSymbol(',') {
 		if table, ok := p.parseTable(); ok {
-			p.addEffect(Effect{Holding: Holding{Class: TemporaryTable, Database: table.Database, Name: table.Name}, Releases: true})
+			p.addEffect(Effect{Class: TemporaryTable, Database: table.Database, Name: table.Name, Releases: true})
 		}
 	}
 }

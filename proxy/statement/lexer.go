@@ -39,11 +39,10 @@ type lexer struct {
 }
 
 func newLexer(sql []byte, mode Mode) lexer {
-	return lexer{sql: sql, mode: mode, Lexer: sqltext.Lexer{
+	return lexer{sql: sql, mode: mode,
 		// A statement can have a gigabyte. The lexer returns only offsets, so this string does not outlive it.
 		Text: unsafe.String(unsafe.SliceData(sql), len(sql)),
-		Mode: sqltext.Mode{NoBackslashEscapes: mode.NoBackslashEscapes, ANSIQuotes: mode.ANSIQuotes},
-	}}
+		Mode: sqltext.Mode{NoBackslashEscapes: mode.NoBackslashEscapes, ANSIQuotes: mode.ANSIQuotes}}
 }
 
 func isDigit(c byte) bool { return '0' <= c && c <= '9' }

@@ -183,11 +183,11 @@ func (p *parser) addEffect(e Effect) {
 }
 
 func (p *parser) acquire(class Class, name string) {
-	p.addEffect(Effect{Holding: Holding{Class: class, Name: name}})
+	p.addEffect(Effect{Class: class, Name: name})
 }
 
 func (p *parser) release(class Class, name string) {
-	p.addEffect(Effect{Holding: Holding{Class: class, Name: name}, Releases: true})
+	p.addEffect(Effect{Class: class, Name: name, Releases: true})
 }
 
 // variableName returns "" for a name that can be spelled in several ways.

@@ -41,7 +41,7 @@ type duplex struct {
 func (d *duplex) Write(p []byte) (int, error) { return d.answers.Write(p) }
 
 func compressedFrom(piece int, frames ...[]byte) (*Conn, *duplex) {
-	d := &duplex{trickle: trickle{piece: piece}}
+	d := &duplex{piece: piece}
 	d.Buffer.Write(slices.Concat(frames...))
 	return NewConn(Compressed(d)), d
 }

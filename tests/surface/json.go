@@ -62,8 +62,8 @@ func fill(v reflect.Value, now *time.Time) {
 		*now = now.Add(time.Second)
 		v.Set(reflect.ValueOf(*now))
 	case kind == reflect.Struct: // an unexported embedded struct can have exported fields
-		for i := range v.NumField() {
-			fill(v.Field(i), now)
+		for _, field := range v.Fields() {
+			fill(field, now)
 		}
 	case !v.CanSet():
 	case kind == reflect.Pointer:

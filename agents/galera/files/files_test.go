@@ -12,13 +12,12 @@ import (
 	"testing"
 	"time"
 
-	"holdfast/agents/internal/disk"
 	"holdfast/internal/rules/bootstrap"
 	"holdfast/internal/rules/wsrep"
 )
 
 func TestSetSafeToBootstrap(t *testing.T) {
-	f := &Files{Disk: disk.Disk{Datadir: t.TempDir()}}
+	f := &Files{Datadir: t.TempDir()}
 	state := wsrep.Grastate{Version: "2.1", Position: bootstrap.Position{UUID: historyA, Seqno: -1}}
 	path := f.path("grastate.dat")
 	if err := os.WriteFile(path, state.Format(), 0o660); err != nil {
@@ -54,7 +53,7 @@ func TestDeleteTruncated(t *testing.T) {
 		// As MariaDB 10.11 creates tc.log on a full disk, and with enough space.
 		"tc.log": {"": true, unfinished: true, header + unfinished: false, unfinished[:8192] + "x": false},
 	} {
-		f := &Files{Disk: disk.Disk{Datadir: t.TempDir()}}
+		f := &Files{Datadir: t.TempDir()}
 		for content, want := range contents {
 			if err := os.WriteFile(f.path(name), []byte(content), 0o600); err != nil {
 				t.Fatal(err)
@@ -66,13 +65,13 @@ func TestDeleteTruncated(t *testing.T) {
 			}
 		}
 	}
-	if got, err := (&Files{Disk: disk.Disk{Datadir: t.TempDir()}}).DeleteTruncated(t.Context()); err != nil || len(got) > 0 {
+	if got, err := (&Files{Datadir: t.TempDir()}).DeleteTruncated(t.Context()); err != nil || len(got) > 0 {
 		t.Errorf("no file: %v, %v", got, err)
 	}
 }
 
 func TestHideGvwstate(t *testing.T) {
-	f := &Files{Disk: disk.Disk{Datadir: t.TempDir()}}
+	f := &Files{Datadir: t.TempDir()}
 	path := f.path("gvwstate.dat")
 	if err := os.WriteFile(path, nil, 0o600); err != nil {
 		t.Fatal(err)
@@ -89,7 +88,7 @@ func TestHideGvwstate(t *testing.T) {
 }
 
 func TestHasDatabases(t *testing.T) {
-	f := &Files{Disk: disk.Disk{Datadir: t.TempDir()}}
+	f := &Files{Datadir: t.TempDir()}
 	for _, step := range []struct {
 		path string
 		want bool
@@ -102,7 +101,7 @@ func TestHasDatabases(t *testing.T) {
 			t.Errorf("with %s: %v, %v", step.path, got, err)
 		}
 	}
-	linked := &Files{Disk: disk.Disk{Datadir: t.TempDir()}}
+	linked := &Files{Datadir: t.TempDir()}
 	for name, target := range map[string]string{"mysql.sock": "/run/does-not-exist", "shop": f.path("shop")} {
 		if err := os.Symlink(target, linked.path(name)); err != nil {
 			t.Fatal(err)
@@ -115,7 +114,7 @@ func TestHasDatabases(t *testing.T) {
 
 // If grastate.dat was deleted, the new file gets the owner of datadir.
 func TestSetSafeToBootstrapWithoutFile(t *testing.T) {
-	f := &Files{Disk: disk.Disk{Datadir: t.TempDir()}}
+	f := &Files{Datadir: t.TempDir()}
 	state := wsrep.Grastate{Version: "2.1", Position: bootstrap.Position{UUID: historyA, Seqno: -1}}
 	if err := f.SetSafeToBootstrap(t.Context(), state); err != nil {
 		t.Fatal(err)
@@ -156,7 +155,7 @@ func TestDataStateWithoutBufferedWriteSets(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, datadir := range []string{dir, link} {
-		if got, err := (&Files{Disk: disk.Disk{Datadir: datadir}}).DataState(t.Context()); err != nil || got.Size != 28 || !got.Changed.Equal(written) {
+		if got, err := (&Files{Datadir: datadir}).DataState(t.Context()); err != nil || got.Size != 28 || !got.Changed.Equal(written) {
 			t.Errorf("%s: %+v, %v; want 28 bytes, changed at %v", datadir, got, err, written)
 		}
 	}
@@ -164,7 +163,7 @@ func TestDataStateWithoutBufferedWriteSets(t *testing.T) {
 
 // The files are pipes without a writer, whose opening blocks, as on a stalled file system.
 func TestStalledFileSystem(t *testing.T) {
-	f := &Files{Disk: disk.Disk{Datadir: t.TempDir()}}
+	f := &Files{Datadir: t.TempDir()}
 	for _, name := range []string{"grastate.dat", "gvwstate.dat"} {
 		if err := syscall.Mkfifo(f.path(name), 0o600); err != nil {
 			t.Fatal(err)

@@ -5,12 +5,10 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
-
-	"holdfast/agents/internal/disk"
 )
 
 func TestFilesOfSST(t *testing.T) {
-	f := &Files{Disk: disk.Disk{Datadir: t.TempDir()}, runDir: t.TempDir()}
+	f := &Files{Datadir: t.TempDir(), runDir: t.TempDir()}
 	if f.HasLostSST(t.Context()) {
 		t.Error("an empty datadir counts as the result of an SST")
 	}

@@ -10,7 +10,6 @@ import (
 	"syscall"
 	"time"
 
-	"holdfast/agents/internal/disk"
 	"holdfast/internal/base/stall"
 )
 
@@ -32,7 +31,7 @@ func (f *Files) MoveDatadir(ctx context.Context, binaryLog string, otherData []s
 		if logs, err := filepath.EvalSymlinks(filepath.Dir(binaryLog)); err == nil && binaryLog != "" {
 			binaryLog = filepath.Join(logs, filepath.Base(binaryLog))
 		}
-		return (&Files{Disk: disk.Disk{Datadir: datadir}}).moveDatadir(binaryLog)
+		return (&Files{Datadir: datadir}).moveDatadir(binaryLog)
 	})
 }
 

@@ -7,8 +7,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-
-	"holdfast/agents/internal/disk"
 )
 
 // The data of a node that joins with an SST must be kept. The SST also deletes the binary logs outside of datadir.
@@ -35,7 +33,7 @@ func TestMoveDatadir(t *testing.T) {
 		if binaryLog != "" {
 			binaryLog = filepath.Join(root, binaryLog)
 		}
-		f := &Files{Disk: disk.Disk{Datadir: filepath.Join(root, "mysql")}}
+		f := &Files{Datadir: filepath.Join(root, "mysql")}
 		oldData, err := f.MoveDatadir(t.Context(), binaryLog, nil)
 		var files []string
 		walkErr := filepath.WalkDir(root, func(path string, entry fs.DirEntry, err error) error {
@@ -61,7 +59,7 @@ func TestMoveDatadir(t *testing.T) {
 // SST, and the binary logs in datadir must not be moved twice.
 func TestMoveLinkedDatadir(t *testing.T) {
 	root := t.TempDir()
-	disk, f := filepath.Join(root, "disk"), &Files{Disk: disk.Disk{Datadir: filepath.Join(root, "mysql")}}
+	disk, f := filepath.Join(root, "disk"), &Files{Datadir: filepath.Join(root, "mysql")}
 	binaryLog := filepath.Join(disk, "bin.000001")
 	if err := errors.Join(os.Mkdir(disk, 0o700), os.Symlink(disk, f.Datadir), os.WriteFile(binaryLog, nil, 0o600)); err != nil {
 		t.Fatal(err)
@@ -92,7 +90,7 @@ func TestMoveLinkedDatadir(t *testing.T) {
 // after the SST. The files are sparse.
 func TestMoveDatadirWithoutSpace(t *testing.T) {
 	root := t.TempDir()
-	f := &Files{Disk: disk.Disk{Datadir: filepath.Join(root, "mysql")}}
+	f := &Files{Datadir: filepath.Join(root, "mysql")}
 	free, err := f.Free(root)
 	if err != nil {
 		t.Fatal(err)
@@ -114,7 +112,7 @@ func TestMoveDatadirWithoutSpace(t *testing.T) {
 // Without the redo log, the data lack the last writes. So datadir must keep its name if the redo log is in another directory,
 // where the SST would delete it.
 func TestMoveDatadirWithRedoLogElsewhere(t *testing.T) {
-	f := &Files{Disk: disk.Disk{Datadir: t.TempDir()}}
+	f := &Files{Datadir: t.TempDir()}
 	if err := os.WriteFile(f.path("ibdata1"), nil, 0o600); err != nil {
 		t.Fatal(err)
 	}

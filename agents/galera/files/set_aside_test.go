@@ -7,8 +7,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-
-	"holdfast/agents/internal/disk"
 )
 
 // createFiles creates empty files below root.
@@ -55,7 +53,7 @@ func TestSetAside(t *testing.T) {
 	} {
 		root := t.TempDir()
 		createFiles(t, root, test.files)
-		f := &Files{Disk: disk.Disk{Datadir: root + "/mysql"}}
+		f := &Files{Datadir: root + "/mysql"}
 		for range 2 {
 			_, err := f.SetAside(t.Context(), Aside{ID: "2", Method: test.method, BinaryLog: root + "/log/bin", OtherData: []string{root + "/redo"}})
 			if got := listFiles(t, root); err != nil || got != test.want {
@@ -72,7 +70,7 @@ func TestProtectCopies(t *testing.T) {
 		{"rsync", "log/.snapshot/holdfast-0/d mysql/.snapshot/daily/c mysql/.snapshot/holdfast-0/a mysql/.snapshot/holdfast-1/b mysql/ibdata1"},
 		{"mariabackup", "log/A/holdfast-0/d mysql/A/holdfast-0/a mysql/A/holdfast-1/b mysql/.snapshot/daily/c mysql/ibdata1"},
 	} {
-		err := (&Files{Disk: disk.Disk{Datadir: root + "/mysql"}}).ProtectCopies(t.Context(), Aside{Method: test.method, BinaryLog: root + "/log/bin"})
+		err := (&Files{Datadir: root + "/mysql"}).ProtectCopies(t.Context(), Aside{Method: test.method, BinaryLog: root + "/log/bin"})
 		if got := listFiles(t, root); err != nil || got != test.want {
 			t.Errorf("%s: %v; the files are\n%s\nwant\n%s", test.method, err, got, test.want)
 		}
@@ -81,7 +79,7 @@ func TestProtectCopies(t *testing.T) {
 
 // The file is sparse.
 func TestSetAsideWithoutSpace(t *testing.T) {
-	f := &Files{Disk: disk.Disk{Datadir: t.TempDir()}}
+	f := &Files{Datadir: t.TempDir()}
 	const files = asideDirectory + "/holdfast-1/old ibdata1"
 	createFiles(t, f.Datadir, files)
 	free, err := f.Free(f.Datadir)

@@ -41,7 +41,7 @@ func (n *Node) RecordLostVote(ctx context.Context, st mariadb.Status) bool {
 		return true
 	}
 	unfit := fitness.Verdict{
-		Value:  fitness.Value{Level: fitness.Unfit, Cause: fitness.Inconsistent, Since: n.Clock.Now()},
+		Level: fitness.Unfit, Cause: fitness.Inconsistent, Since: n.Clock.Now(),
 		Reason: n.describeLostVote(), MovesWriters: true, MovesReaders: true,
 	}
 	n.Health.Show(ctx, unfit) // the clients move before the cause is known

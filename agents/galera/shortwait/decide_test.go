@@ -5,8 +5,6 @@ import (
 	"slices"
 	"testing"
 	"time"
-
-	"holdfast/internal/system/mariadb/options"
 )
 
 const ms = time.Millisecond
@@ -41,7 +39,7 @@ func TestDecide(t *testing.T) {
 		{"an operator has set rare keepalives", func(o *Observation) { o.Keepalive = 160 * ms }, Decision{Delay: 90 * ms}},
 	} {
 		o := Observation{
-			Timers: options.Timers{Suspect: 500 * ms, Keepalive: 100 * ms, Check: 50 * ms}, IsPrimary: true, IsOperational: true,
+			Suspect: 500 * ms, Keepalive: 100 * ms, Check: 50 * ms, IsPrimary: true, IsOperational: true,
 			Members: 3, Silences: []time.Duration{20 * ms}, SinceClose: 100 * ms, SinceLowered: time.Hour,
 		}
 		test.change(&o)
@@ -60,8 +58,8 @@ func TestDecideRandomly(t *testing.T) {
 	}
 	lowered := 0
 	for range 20000 {
-		o := Observation{IsPrimary: true, IsOperational: true, Members: 1 + random.IntN(5), SinceLowered: time.Hour}
-		o.Suspect = between(300*ms, 5000*ms)
+		o := Observation{IsPrimary: true, IsOperational: true, Members: 1 + random.IntN(5), SinceLowered: time.Hour,
+			Suspect: between(300*ms, 5000*ms)}
 		o.Keepalive, o.Check, o.SinceClose = between(100*ms, o.Suspect/3), between(ms, o.Suspect/2), between(0, o.Suspect)
 		for range random.IntN(o.Members) {
 			o.Silences = append(o.Silences, between(0, 2*o.Keepalive))

@@ -90,11 +90,10 @@ func TestRival(t *testing.T) {
 		{"failed stop", last("stop", 1), "1", named, []string{"one"}, "db1"},
 		{"lease", nil, "500", named, []string{"db3"}, "db3"},
 	} {
-		n := Nodes{Own: "db2", Remembered: test.remembered, State: cib.State{
+		n := Nodes{Own: "db2", Remembered: test.remembered,
 			NodeStates: []cib.NodeState{{Name: "db1"}, {Name: "db2", Online: true}, {Name: "db3", Online: true}},
 			Attributes: []cib.Attribute{{Node: "db3", Name: "vip-takeover", Value: test.score, Transient: true}},
-			Operations: test.operations,
-		}}
+			Operations: test.operations}
 		if rival, _ := n.Rival(n.Claims("vip"), test.peers); rival.Node != test.want || rival.IsLost != (test.want == "db1") {
 			t.Errorf("%s: the rival is %+v, want %q", test.name, rival, test.want)
 		}
@@ -113,7 +112,7 @@ func TestClaimOfAwaitedHolder(t *testing.T) {
 	}{
 		"fenced": {false, nil, 0}, "no probe yet": {true, nil, 1}, "probe runs": {true, []cib.Operation{pending}, 1}, "not found": {true, []cib.Operation{probe}, 0},
 	} {
-		n := Nodes{Own: "db2", Awaited: "db1", State: cib.State{NodeStates: []cib.NodeState{{Name: "db1", Online: test.isOnline}}, Operations: test.operations}}
+		n := Nodes{Own: "db2", Awaited: "db1", NodeStates: []cib.NodeState{{Name: "db1", Online: test.isOnline}}, Operations: test.operations}
 		if got := n.Claims("vip"); len(got) != test.want {
 			t.Errorf("%s: the claims are %v", name, got)
 		}

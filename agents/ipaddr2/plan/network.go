@@ -1,5 +1,7 @@
 package plan
 
+import "slices"
+
 import "net/netip"
 
 // Link is a network interface.
@@ -19,12 +21,7 @@ func (l Link) HasName(name string) bool {
 	if l.Name == name {
 		return true
 	}
-	for _, alt := range l.AltNames {
-		if alt == name {
-			return true
-		}
-	}
-	return false
+	return slices.Contains(l.AltNames, name)
 }
 
 // Address is an address on a link.

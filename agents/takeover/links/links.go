@@ -265,7 +265,7 @@ func findPeers(ctx context.Context, clusterAddress string) (own string, peers []
 		if ip.IsLoopback() || slices.ContainsFunc(local, isOwn) {
 			own = host
 		} else {
-			peers = append(peers, &testedPeer{Peer: link.Peer{Host: host}, address: ip})
+			peers = append(peers, &testedPeer{Host: host, address: ip})
 		}
 	}
 	if own == "" || len(peers) == 0 {

@@ -23,9 +23,9 @@ func TestShrinkPackets(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	device := &netlink.Veth{LinkAttrs: netlink.LinkAttrs{Name: "own", MTU: 1500}, PeerName: "other"}
+	device := &netlink.Veth{Name: "own", MTU: 1500, PeerName: "other"}
 	check(netlink.LinkAdd(device))
-	check(netlink.LinkSetUp(&netlink.Veth{LinkAttrs: netlink.LinkAttrs{Name: "other"}}))
+	check(netlink.LinkSetUp(&netlink.Veth{Name: "other"}))
 	check(netlink.LinkSetUp(device))
 	for _, text := range []string{"192.0.2.1/24", "fd00::1/64"} {
 		own, err := netlink.ParseAddr(text)

@@ -108,7 +108,7 @@ func NewHost(t *testing.T, restic string) (node.Host, *FakeCluster) {
 	c := &FakeCluster{Errors: map[string]error{}}
 	printf := func(format string, args ...any) { t.Logf(format, args...) }
 	return node.Host{
-		Settings: node.Settings{Work: filepath.Join(dir, "work")}, State: filepath.Join(dir, "state"), Cluster: c,
+		Work: filepath.Join(dir, "work"), State: filepath.Join(dir, "state"), Cluster: c,
 		Server: server.Client{Client: mariadbtest.Absent(t)}, Printf: printf,
 	}, c
 }

@@ -26,11 +26,12 @@ func readAccount(s sqltext.Tokens, at int) (name string, end int) {
 	if !s.Has(at+1, "@") {
 		return accountName(s.At(at).Value(), "", false), s.Skip(at+1, "( )")
 	}
-	host := s.At(at + 2).Value()
+	var host strings.Builder
+	host.WriteString(s.At(at + 2).Value())
 	for end = at + 3; s.At(end).Before == "" && (s.At(end).Is(".") || s.At(end-1).Is(".")); end++ { // without quotes
-		host += s.At(end).Text
+		host.WriteString(s.At(end).Text)
 	}
-	return accountName(s.At(at).Value(), host, true), end
+	return accountName(s.At(at).Value(), host.String(), true), end
 }
 
 // resolve returns the account that a name without a host means: a role, or else a user at any host.

@@ -76,24 +76,24 @@ func (f *filter) assign(a sqltext.Tokens) error {
 
 // evaluateMode returns those modes in an expression for sql_mode that change the meaning of quotes.
 func (f *filter) evaluateMode(expression sqltext.Tokens) string {
-	all := ""
+	var all strings.Builder
 	for i, t := range expression {
 		switch {
 		case t.Is("sql_mode"):
-			all += f.sqlMode
+			all.WriteString(f.sqlMode)
 		case t.Is("DEFAULT"):
-			all += f.target.SQLMode
+			all.WriteString(f.target.SQLMode)
 		case expression.Has(i-1, "@"):
-			all += f.savedModes[strings.ToLower(t.Text)]
+			all.WriteString(f.savedModes[strings.ToLower(t.Text)])
 		default:
-			all += strings.ToUpper(t.Text)
+			all.WriteString(strings.ToUpper(t.Text))
 		}
 	}
 	modes := ""
-	if strings.Contains(all, "ANSI") || strings.Contains(all, "ORACLE") {
+	if strings.Contains(all.String(), "ANSI") || strings.Contains(all.String(), "ORACLE") {
 		modes = "ANSI_QUOTES,"
 	}
-	if strings.Contains(all, "NO_BACKSLASH_ESCAPES") {
+	if strings.Contains(all.String(), "NO_BACKSLASH_ESCAPES") {
 		modes += "NO_BACKSLASH_ESCAPES"
 	}
 	return modes

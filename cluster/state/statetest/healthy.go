@@ -88,15 +88,16 @@ func newHealthy(t testing.TB) *Machine {
 	t.Helper()
 	m := New(t)
 	m.Nodes = map[string]*Node{}
-	corosync := "totem {\n cluster_name: holdfast\n token: 1000\n consensus: 5500\n join: 50\n token_coefficient: 0\n seqno_unchanged_const: 8\n" +
-		" interface {\n  knet_ping_interval: 200\n  knet_ping_timeout: 6400\n  knet_pong_count: 10\n }\n}\n"
+	var corosync strings.Builder
+	corosync.WriteString("totem {\n cluster_name: holdfast\n token: 1000\n consensus: 5500\n join: 50\n token_coefficient: 0\n seqno_unchanged_const: 8\n" +
+		" interface {\n  knet_ping_interval: 200\n  knet_ping_timeout: 6400\n  knet_pong_count: 10\n }\n}\n")
 	for i, name := range []string{"db1", "db2", "db3"} {
 		m.Nodes[name] = &Node{Role: "Promoted", Attributes: map[string]string{"holdfast-member": name}}
 		m.Greetings[fmt.Sprintf("192.168.205.7%d 2224", i+1)] = ""
-		corosync += fmt.Sprintf("node {\n ring0_addr: 192.168.205.7%d\n name: %s\n}\n", i+1, name)
+		corosync.WriteString(fmt.Sprintf("node {\n ring0_addr: 192.168.205.7%d\n name: %s\n}\n", i+1, name))
 	}
 	m.configure()
-	m.Write(state.CorosyncFile, corosync)
+	m.Write(state.CorosyncFile, corosync.String())
 	for _, unit := range []string{state.MariaDB, state.Pacemaker, "holdfast-takeover.socket", "holdfast-takeover.service", "holdfast-certificate.timer"} {
 		m.Units[unit] = "active"
 	}

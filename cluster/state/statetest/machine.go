@@ -184,13 +184,14 @@ func (m *Machine) printDefaults(args []string) string {
 }
 
 func (m *Machine) printVariables() string {
-	text := "Variables (--variable-name=value)\n--------------- -----\n"
+	var text strings.Builder
+	text.WriteString("Variables (--variable-name=value)\n--------------- -----\n")
 	defaults := []string{"datadir=/var/lib/mysql/", "port=3306", "socket=/run/mysqld/mysqld.sock", "sync-binlog=0"}
 	for _, option := range append(defaults, m.readOptions(OptionDirectory+"*.cnf", "[mariadbd]")...) {
 		name, value, _ := strings.Cut(option, "=")
-		text += strings.ReplaceAll(name, "_", "-") + "   " + cmp.Or(value, "(No default value)") + "\n"
+		text.WriteString(strings.ReplaceAll(name, "_", "-") + "   " + cmp.Or(value, "(No default value)") + "\n")
 	}
-	return text + "\nTo see what variables a running server is using, type\n"
+	return text.String() + "\nTo see what variables a running server is using, type\n"
 }
 
 // Now implements [state.Source].

@@ -46,8 +46,7 @@ func replace(path string, content []byte, finish func(*os.File) error) error {
 // replaceError returns err with the name of the file instead of the temporary one, which is different each
 // time. So callers can recognise a repeated error.
 func replaceError(path string, err error) error {
-	var number syscall.Errno
-	if errors.As(err, &number) {
+	if number, ok := errors.AsType[syscall.Errno](err); ok {
 		return &fs.PathError{Op: "replace", Path: path, Err: number}
 	}
 	return err

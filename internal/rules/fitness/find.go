@@ -39,11 +39,11 @@ type finding struct {
 }
 
 func usable(cause Cause, reason string) finding {
-	return finding{Value: Value{Level: Usable, Cause: cause}, reason: reason, servesReads: true}
+	return finding{Level: Usable, Cause: cause, reason: reason, servesReads: true}
 }
 
 func unfit(cause Cause, reason string) finding {
-	return finding{Value: Value{Level: Unfit, Cause: cause}, reason: reason}
+	return finding{Level: Unfit, Cause: cause, reason: reason}
 }
 
 func (f finding) from(begin time.Time) finding { f.Since = begin; return f }

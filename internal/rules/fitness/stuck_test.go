@@ -80,7 +80,7 @@ func TestStuckScenarios(t *testing.T) {
 func TestPauseOfTheMachineProvesNothing(t *testing.T) {
 	var m Memory
 	for _, elapsed := range []time.Duration{0, time.Second, time.Hour, 2 * time.Hour} {
-		o := Observation{At: begin.Add(elapsed), IsSynced: true, Committed: 1, Queued: 9, Peers: []Peer{{Value: Value{Level: Usable, Position: 9}}}}
+		o := Observation{At: begin.Add(elapsed), IsSynced: true, Committed: 1, Queued: 9, Peers: []Peer{{Level: Usable, Position: 9}}}
 		spends(nil)(&o, 0)
 		var v Verdict
 		if v, m = Judge(m, o, limits); v.Cause == Stuck {
@@ -154,7 +154,7 @@ func TestTakeTurn(t *testing.T) {
 }
 
 func TestMustYieldJoin(t *testing.T) {
-	stuck, waits := Peer{Value: Value{Level: Unfit, Cause: Stuck, Since: begin}}, Peer{Value: Value{Level: Usable, Cause: FlowControl}}
+	stuck, waits := Peer{Level: Unfit, Cause: Stuck, Since: begin}, Peer{Level: Usable, Cause: FlowControl}
 	leaves := stuck
 	leaves.Claimed = begin
 	for name, x := range map[string]struct {

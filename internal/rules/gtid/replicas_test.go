@@ -23,7 +23,7 @@ func TestNextMark(t *testing.T) {
 func TestJudge(t *testing.T) {
 	const second, third = 2_000_000, 3_000_000
 	reference := func(epoch uint64, seqno int64, number uint64) gtid.Reference {
-		return gtid.Reference{Epoch: epoch, Cluster: "a", Position: gtid.Position{Seqno: seqno, Number: number}}
+		return gtid.Reference{Epoch: epoch, Cluster: "a", Seqno: seqno, Number: number}
 	}
 	type references = []gtid.Reference
 	// The node has logged the seqnos 100 to 199 as 50 to 149, none from 200 to 209, and the later ones in the second epoch.

@@ -114,11 +114,12 @@ func (j Job) BuildStatement() string {
 	if j.Kind == Rebuild {
 		return "ALTER TABLE " + j.Table.Quoted() + " FORCE, ALGORITHM=INPLACE, LOCK=NONE"
 	}
-	text := "ALTER TABLE " + j.Table.Quoted() + " ALGORITHM=NOCOPY, LOCK=NONE"
+	var text strings.Builder
+	text.WriteString("ALTER TABLE " + j.Table.Quoted() + " ALGORITHM=NOCOPY, LOCK=NONE")
 	for i, name := range j.WorkIndexes() {
-		text += ", ADD INDEX IF NOT EXISTS " + name + " " + j.Indexes[i].definition()
+		text.WriteString(", ADD INDEX IF NOT EXISTS " + name + " " + j.Indexes[i].definition())
 	}
-	return text
+	return text.String()
 }
 
 // DropStatement returns the statement that drops the indexes of the job from a table.
@@ -130,17 +131,18 @@ func (j Job) DropStatement(table sqltext.TableName) string {
 // and adds the same index, and only renames it. A replica, a restore and a node that has missed the job build them.
 // With isRepeatable, all indexes must have names.
 func (j Job) LastStatement(isRepeatable bool) string {
-	text := j.DropStatement(j.Table)
+	var text strings.Builder
+	text.WriteString(j.DropStatement(j.Table))
 	for _, index := range j.Indexes {
-		if text += ", ADD INDEX "; isRepeatable {
-			text += "IF NOT EXISTS "
+		if text.WriteString(", ADD INDEX "); isRepeatable {
+			text.WriteString("IF NOT EXISTS ")
 		}
 		if index.Name != "" {
-			text += sqltext.QuoteName(index.Name) + " "
+			text.WriteString(sqltext.QuoteName(index.Name) + " ")
 		}
-		text += index.definition()
+		text.WriteString(index.definition())
 	}
-	return text
+	return text.String()
 }
 
 // The seconds for which a job outlives the last reading by its owner.

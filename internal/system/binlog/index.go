@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"sort"
 	"strings"
 
@@ -89,11 +90,11 @@ func (x *Index) readUpTo(ctx context.Context, seqno int64) error {
 // FirstFileFrom returns the oldest of the newest files that all begin at a number or later; "" if there is none.
 func (x *Index) FirstFileFrom(number uint64) (string, error) {
 	found := ""
-	for i := len(x.Files) - 1; i >= 0; i-- {
+	for i, v := range slices.Backward(x.Files) {
 		if start, err := x.Start(i); err != nil || start < number {
 			return found, err
 		}
-		found = x.Files[i]
+		found = v
 	}
 	return found, nil
 }

@@ -59,13 +59,14 @@ func parseLogin(options []string) (l Login) {
 
 // optionFile returns an option file with the values that are set.
 func (l Login) optionFile() string {
-	file := "[client]\n"
+	var file strings.Builder
+	file.WriteString("[client]\n")
 	for _, option := range [][2]string{{"socket", l.Socket}, {"user", l.User}, {"password", l.Password}} {
 		if option[1] != "" {
-			file += option[0] + "=" + QuoteOption(option[1]) + "\n"
+			file.WriteString(option[0] + "=" + QuoteOption(option[1]) + "\n")
 		}
 	}
-	return file
+	return file.String()
 }
 
 // QuoteOption returns a value for an option file.

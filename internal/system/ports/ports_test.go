@@ -63,7 +63,7 @@ func inOwnNetwork(t *testing.T, test func()) {
 		}
 		return
 	}
-	if err := netlink.LinkSetUp(&netlink.Device{LinkAttrs: netlink.LinkAttrs{Index: 1}}); err != nil {
+	if err := netlink.LinkSetUp(&netlink.Device{Index: 1}); err != nil {
 		t.Fatal(err)
 	}
 	test()

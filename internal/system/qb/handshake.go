@@ -104,11 +104,11 @@ func refusalError(code int32) error {
 // readPath reads a path that ends with a NUL. It must be absolute and clean, because the file at
 // this path will be opened.
 func readPath(b []byte) (string, error) {
-	end := bytes.IndexByte(b, 0)
-	if end < 0 {
+	before, _, ok := bytes.Cut(b, []byte{0})
+	if !ok {
 		return "", fmt.Errorf("%w: the path does not end with a NUL byte", ErrMalformed)
 	}
-	path := string(b[:end])
+	path := string(before)
 	if !filepath.IsAbs(path) || filepath.Clean(path) != path {
 		return "", fmt.Errorf("%w: the path %q is not absolute or not normalised", ErrMalformed, path)
 	}

@@ -92,8 +92,7 @@ func isNotCommitted(err error) bool {
 
 // isLost reports whether the connection has ended, or ends.
 func isLost(err error) bool {
-	var server *mysql.MySQLError
-	if errors.As(err, &server) {
+	if server, ok := errors.AsType[*mysql.MySQLError](err); ok {
 		return slices.Contains([]uint16{1053, 1158, 1159, 1160, 1161, 1180, 1927}, server.Number)
 	}
 	// The driver does not export its error for a login or a COMMIT that it could not send.

@@ -63,7 +63,7 @@ func parse(args []string) (options, error) {
 	if opts.faults = strings.Fields(*faults); len(opts.faults) == 0 {
 		opts.faults = defaultFaults()
 	}
-	for _, name := range strings.Fields(*variants) {
+	for name := range strings.FieldsSeq(*variants) {
 		if !slices.Contains(knownVariants, lab.Variant(name)) {
 			return opts, fmt.Errorf("no variant is called %q; the variants are %v", name, knownVariants)
 		}

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"holdfast/tests/lab"
-	"holdfast/tests/lab/labd"
 )
 
 func TestParse(t *testing.T) {
@@ -103,10 +102,10 @@ func FuzzParse(f *testing.F) {
 func TestTable(t *testing.T) {
 	since := time.Date(2026, 11, 23, 14, 2, 10, 0, time.Local)
 	report := []lab.NodeReport{
-		{NodeStatus: labd.NodeStatus{Name: "db1", Address: "192.168.205.71", Power: "On", Cable: "in", Since: since}, System: "running"},
-		{NodeStatus: labd.NodeStatus{Name: "db2", Address: "192.168.205.72", Power: "Off", Cable: "out", Since: since}, System: "-"},
-		{NodeStatus: labd.NodeStatus{Name: "db3", Address: "192.168.205.73", Power: "On", Cable: "in", Since: since, Frozen: true}, System: "no answer"},
-		{NodeStatus: labd.NodeStatus{Name: "db1", Address: "192.168.205.71", Power: "On", Cable: "in", Since: since, Crashed: true}, System: "-"},
+		{Name: "db1", Address: "192.168.205.71", Power: "On", Cable: "in", Since: since, System: "running"},
+		{Name: "db2", Address: "192.168.205.72", Power: "Off", Cable: "out", Since: since, System: "-"},
+		{Name: "db3", Address: "192.168.205.73", Power: "On", Cable: "in", Since: since, Frozen: true, System: "no answer"},
+		{Name: "db1", Address: "192.168.205.71", Power: "On", Cable: "in", Since: since, Crashed: true, System: "-"},
 	}
 	var out bytes.Buffer
 	if err := printTable(&out, report); err != nil {

@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -128,8 +129,8 @@ func removeTree(path string) error {
 	if err != nil {
 		return fmt.Errorf("list the cgroup %s: %w", path, err)
 	}
-	for i := len(dirs) - 1; i >= 0; i-- { // children come after their parents in the walk
-		if err := os.Remove(dirs[i]); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	for _, dir := range slices.Backward(dirs) { // children come after their parents in the walk
+		if err := os.Remove(dir); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return fmt.Errorf("remove a cgroup: %w", err)
 		}
 	}

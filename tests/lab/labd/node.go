@@ -278,7 +278,7 @@ func findInit(cg cgroup) int {
 			return nil //nolint:nilerr // cgroups appear and disappear while a node boots
 		}
 		procs, _ := os.ReadFile(path)
-		for _, field := range strings.Fields(string(procs)) {
+		for field := range strings.FieldsSeq(string(procs)) {
 			if pid, err := strconv.Atoi(field); err == nil && isInit(pid) {
 				found = pid
 				return fs.SkipAll

@@ -33,7 +33,7 @@ func readTables(t *testing.T, n *node, database string) tables {
 		rows := must(n.root.Query("SELECT id, IFNULL(name, ''), parent, trail, at FROM " + database + "." + source))
 		defer rows.Close()
 		for rows.Next() {
-			r, trail := row{key: key{table: table}}, ""
+			r, trail := row{table: table}, ""
 			if err := rows.Scan(&r.id, &r.name, &r.parent, &trail, &r.at); err != nil {
 				t.Fatal(err)
 			}

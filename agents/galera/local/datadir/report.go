@@ -29,7 +29,7 @@ type Report struct {
 
 // EmptyReport returns the report of a node without usable data. It joins with an SST.
 func EmptyReport() Report {
-	return Report{Report: nodestate.Report{Position: bootstrap.NoPosition(), NoGrastate: true, Denied: true}}
+	return Report{Position: bootstrap.NoPosition(), NoGrastate: true, Denied: true}
 }
 
 // WasAlone reports whether grastate.dat shows that the server was the only member of its last view.
@@ -45,7 +45,7 @@ func (r Report) WasAlone() bool {
 // recovered position (replicator_smm.cpp, "non-trivial recovery information"). The zero UUID in
 // state means that the data may be incomplete.
 func reportAfterCrash(state *wsrep.Grastate, rec wsrep.Recovered) Report {
-	r := Report{Report: nodestate.Report{Position: rec.Position}, State: state}
+	r := Report{Position: rec.Position, State: state}
 	if rec.Position.IsKnown() {
 		r.StartPosition = rec.Text
 	}
@@ -111,7 +111,7 @@ func (d *Reader) compareReached(ctx context.Context, r Report) (lost int64) {
 // NoteCleanStop stores the position of a server that has stopped in order, as ReadReport does. It never runs the server.
 func (d *Reader) NoteCleanStop(ctx context.Context) {
 	if state, _, _ := d.ReadGrastate(ctx); state != nil && state.IsClean() { // otherwise the next report stores it
-		d.compareReached(ctx, Report{Report: nodestate.Report{Position: state.Position}})
+		d.compareReached(ctx, Report{Position: state.Position})
 	}
 }
 
@@ -133,14 +133,13 @@ func (d *Reader) readPosition(ctx context.Context) (Report, error) {
 		return Report{}, err
 	}
 	if state != nil && state.IsClean() {
-		return Report{State: state, Report: nodestate.Report{
-			Position: state.Position, Safe: state.SafeToBootstrap, Interrupted: d.wasStoppedNonPrimary(state.Position),
-		}}, nil
+		return Report{State: state,
+			Position: state.Position, Safe: state.SafeToBootstrap, Interrupted: d.wasStoppedNonPrimary(state.Position)}, nil
 	}
 	if !found && !d.Files.HasSystemTables() {
 		// The data were deleted, never existed, or are not mounted. Denied stays false: with
 		// Denied, an election would go on without this node, but its data may have the last writes.
-		return Report{Report: nodestate.Report{Position: bootstrap.NoPosition(), NoGrastate: true}}, nil
+		return Report{Position: bootstrap.NoPosition(), NoGrastate: true}, nil
 	}
 	rec, rolledBack, err := d.recoverPosition(ctx)
 	if err != nil {

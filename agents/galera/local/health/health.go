@@ -148,7 +148,7 @@ func (p *Publisher) Show(ctx context.Context, v fitness.Verdict) {
 
 // ShowJoining shows that the server is not a member yet. It has no floating IP that could move.
 func (p *Publisher) ShowJoining(ctx context.Context, reason string) {
-	p.Show(ctx, fitness.Verdict{Value: fitness.Value{Level: fitness.Unfit, Cause: fitness.Joining, Since: p.Saved.Since}, Reason: reason, MovesReaders: true})
+	p.Show(ctx, fitness.Verdict{Level: fitness.Unfit, Cause: fitness.Joining, Since: p.Saved.Since, Reason: reason, MovesReaders: true})
 }
 
 // IsShown reports whether the attributes have the last verdict.

@@ -27,7 +27,7 @@ func TestKeepStatusConnectsAgain(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), checkInterval*5/2)
 		defer cancel()
 		cluster := &unreachableCIB{}
-		keepStatus(ctx, &local.Node{Call: &system.Call{Deps: system.Deps{Cluster: cluster}}})
+		keepStatus(ctx, &local.Node{Call: &system.Call{Cluster: cluster}})
 		if cluster.attempts != 3 {
 			t.Errorf("connected %d times, want 3", cluster.attempts)
 		}

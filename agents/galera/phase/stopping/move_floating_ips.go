@@ -47,7 +47,7 @@ func awaitMove(ctx context.Context, n *local.Node) error {
 	n.Saved.Load() // a monitor may have changed it meanwhile
 	// Also without a floating IP on this node: none may move here now.
 	n.Health.Show(ctx, fitness.Verdict{
-		Value:  fitness.Value{Level: fitness.Unfit, Cause: fitness.Stopping, Since: n.Clock.Now()},
+		Level: fitness.Unfit, Cause: fitness.Stopping, Since: n.Clock.Now(),
 		Reason: health.StoppingReason, MovesWriters: true, MovesReaders: true,
 	})
 	for addresses := floatingIPs(s, n.Name); len(s.FitPeers()) > 0 && !areElsewhere(s, addresses, n.Name); {

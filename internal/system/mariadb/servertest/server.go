@@ -78,13 +78,14 @@ func systemTables(t *testing.T) string {
 	if len(files) == 0 {
 		t.Fatal("MariaDB's system tables are missing; install mariadb-server-core")
 	}
-	statements := "CREATE DATABASE mysql;\nUSE mysql;\nSET @auth_root_socket='nobody';\n"
+	var statements strings.Builder
+	statements.WriteString("CREATE DATABASE mysql;\nUSE mysql;\nSET @auth_root_socket='nobody';\n")
 	for _, file := range []string{files[0], strings.TrimSuffix(files[0], ".sql") + "_data.sql"} {
 		text, err := os.ReadFile(file)
 		if err != nil {
 			t.Fatal(err)
 		}
-		statements += string(text)
+		statements.WriteString(string(text))
 	}
-	return statements
+	return statements.String()
 }

@@ -55,7 +55,7 @@ type CIB struct {
 // OpenCIB registers with the CIB manager and subscribes to changes, on a connection to ServiceCIB.
 // Call Follow next.
 func OpenCIB(ctx context.Context, c conn) (*CIB, error) {
-	follower := &CIB{client: client{conn: c}}
+	follower := &CIB{conn: c}
 	register := newElement("cib_command", "t", "cib", "cib_op", "register", "cib_clientname", clientName, "cib_callopt", strconv.Itoa(callSync))
 	answer, err := follower.request(ctx, register)
 	if err != nil {

@@ -27,7 +27,7 @@ type Controller struct {
 func OpenController(ctx context.Context, c conn) (*Controller, error) {
 	var id [16]byte
 	rand.Read(id[:]) // never fails
-	k := &Controller{client: client{conn: c}, uuid: hex.EncodeToString(id[:])}
+	k := &Controller{conn: c, uuid: hex.EncodeToString(id[:])}
 	options := newElement("options", "major_version", "1", "minor_version", "0", "client_name", clientName, "client_uuid", k.uuid)
 	hello := k.newRequest("hello", options)
 	hello.CreateAttr("crm_sys_from", k.uuid+"_"+clientName)

@@ -82,7 +82,7 @@ const (
 // OpenFencer registers with the fencer, and subscribes to fencing operations and changes of the
 // history.
 func OpenFencer(ctx context.Context, c conn) (*Fencer, error) {
-	f := &Fencer{client: client{conn: c}}
+	f := &Fencer{conn: c}
 	if _, err := f.request(ctx, newElement("stonith_command", "t", "stonith-ng", "st_op", "register", "st_clientname", clientName)); err != nil {
 		return nil, fmt.Errorf("register with Pacemaker's fencer: %w", err)
 	}

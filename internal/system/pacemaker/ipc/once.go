@@ -12,7 +12,7 @@ import (
 
 // QueryCIB reads this node's whole CIB once, on a connection to ServiceCIB.
 func QueryCIB(ctx context.Context, c conn) (Snapshot, error) {
-	asker := CIB{client: client{conn: c}}
+	asker := CIB{conn: c}
 	s, err := asker.query(ctx)
 	if err != nil {
 		return Snapshot{}, fmt.Errorf("read the CIB: %w", err)
