@@ -129,8 +129,9 @@ func (c *checker) checkEqualNodes() {
 	if all := differences(options); len(all) > 0 {
 		const shown = 10
 		for _, d := range all[:min(len(all), shown)] {
-			c.wrongf("the option %s, so a failover changes how the server behaves; remove it from your own option files, "+
-				"set it in %s on one node, and run there: holdfast-cluster migrate", d, config.ServerFile)
+			c.wrongf("the option %s, so a failover changes how the server behaves; "+
+				"set it in %s on one node, and run there: holdfast-cluster migrate; if that refuses the option, "+
+				"give it the same value in your own option files, and run: holdfast-cluster restart --all", d, config.ServerFile)
 		}
 		if len(all) > shown {
 			c.wrongf("%d more options differ; compare the output of my_print_defaults --mysqld on the nodes", len(all)-shown)

@@ -131,9 +131,9 @@ func (c *Cluster) convertAll(ctx context.Context, found listing, o Options, resu
 
 func (v Conversion) describe(verb string) string {
 	var text strings.Builder
-	text.WriteString(fmt.Sprintf("%s %s from %s, with the rows of %s (%d)", verb, v.Table, v.Engine, v.Node, v.Rows))
+	fmt.Fprintf(&text, "%s %s from %s, with the rows of %s (%d)", verb, v.Table, v.Engine, v.Node, v.Rows)
 	for _, s := range v.Saved {
-		text.WriteString(fmt.Sprintf("; the rows of %s (%d) are kept in the table %s", s.Node, s.Rows, s.Table))
+		fmt.Fprintf(&text, "; the rows of %s (%d) are kept in the table %s", s.Node, s.Rows, s.Table)
 	}
 	return text.String()
 }

@@ -77,5 +77,6 @@ func skippedMigration(c state.CIB) string {
 		return ""
 	}
 	return "the resource galera lacks the parameter fresh_reads, so it has the configuration of Holdfast 0.2; " +
-		"first install Holdfast 0.3 on all nodes, and run its holdfast-cluster migrate"
+		"first install Holdfast 0.3 on all nodes, and run its holdfast-cluster migrate; " +
+		"if you have deleted the parameter, run: pcs resource update galera fresh_reads=true"
 }

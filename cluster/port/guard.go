@@ -35,7 +35,7 @@ type Guard struct {
 	stop    func() // nil unless the guard runs
 }
 
-// Update starts or stops the guard. A guard that is stopped leaves nothing in the kernel.
+// Update starts or stops the guard.
 func (g *Guard) Update(ctx context.Context, server Guarded) error {
 	if !server.Address.IsValid() || !hasAddress(server.Address.Addr()) {
 		server = Guarded{}
@@ -45,10 +45,11 @@ func (g *Guard) Update(ctx context.Context, server Guarded) error {
 		g.stop = nil
 	}
 	g.guarded = server
-	if server == (Guarded{}) {
-		return g.table.apply(ctx, writerport.HoldTable, writerport.Hold{}.Rules())
+	if g.stop != nil {
+		return nil
 	}
-	if g.stop == nil {
+	err := g.table.apply(ctx, writerport.HoldTable, writerport.Hold{}.Rules()) // a saved ruleset can also bring back old rules
+	if server.Address.IsValid() {
 		ctx, cancel := context.WithCancel(ctx)
 		var running sync.WaitGroup
 		watch := &serverWatch{socket: server.Socket, log: g.Log, wake: make(chan struct{}, 1), first: make(chan struct{})}
@@ -56,7 +57,7 @@ func (g *Guard) Update(ctx context.Context, server Guarded) error {
 		running.Go(func() { g.run(ctx, server.Address, watch) })
 		g.stop = func() { cancel(); running.Wait() }
 	}
-	return nil
+	return err
 }
 
 // hasAddress is true after an error, because a guard too many does no harm.
@@ -76,6 +77,7 @@ func (g *Guard) run(ctx context.Context, address netip.AddrPort, server *serverW
 	}
 	var contact writerport.Contact
 	var until, heldSince time.Time // the second is zero without a hold
+	var hasSeenPeer bool
 	var lastProblem string
 	for pause := time.Duration(0); ; {
 		select {
@@ -85,15 +87,26 @@ func (g *Guard) run(ctx context.Context, address netip.AddrPort, server *serverW
 		case <-time.After(pause):
 		}
 		report, now := server.last.Load(), time.Now()
+		if !hasSeenPeer { // the agent has just admitted the clients
+			contact.NoteProof(now)
+		}
 		if !now.Before(until) { // the kernel may have begun a hold, even if the contact is back by now
 			heldSince = cmp.Or(heldSince, now)
 		}
-		err := noteContact(ctx, &contact, report, now)
+		contact.NoteProof(report.provenAt)
+		links, err := listLinks(ctx, report.port)
+		if err == nil {
+			contact.NoteLinks(links, report.Group, now)
+		}
+		// Without a link, the kernel cannot list them, or the peers use another port. That must not stop all clients.
+		var rules writerport.Hold
+		if hasSeenPeer = hasSeenPeer || len(links) > 0; hasSeenPeer {
+			rules = writerport.Hold{Server: address, GaleraPort: report.port, Group: report.Group}
+		}
 		until = contact.Until(report.Group)
-		rules := writerport.Hold{Server: address, GaleraPort: report.port, Group: report.Group}
 		isHeld := rules.IsNeeded() && !now.Before(until)
-		err = errors.Join(err, g.table.apply(ctx, writerport.HoldTable, rules.Rules()))
-		if rules.IsNeeded() && !heldSince.IsZero() {
+		tableErr := g.table.apply(ctx, writerport.HoldTable, rules.Rules())
+		if tableErr == nil && rules.IsNeeded() && !heldSince.IsZero() {
 			err = errors.Join(err, hold(isHeld))
 		}
 		if pause = min(writerport.LongestSilence(report.Keepalive)/3, writerport.HoldTime/2); isHeld {
@@ -101,6 +114,9 @@ func (g *Guard) run(ctx context.Context, address netip.AddrPort, server *serverW
 		} else {
 			g.logHold(heldSince)
 			heldSince, pause = time.Time{}, min(pause, time.Until(until))
+		}
+		if tableErr != nil {
+			err, pause = tableErr, refusalPause
 		}
 		if err != nil && err.Error() != lastProblem && ctx.Err() == nil {
 			lastProblem = err.Error()
@@ -115,17 +131,6 @@ func (g *Guard) logHold(since time.Time) {
 		go fmt.Fprintf(g.Log, "the clients of the floating IP have waited for %.1f s, "+
 			"because the peers did not acknowledge the data of the server\n", held.Seconds())
 	}
-}
-
-func noteContact(ctx context.Context, contact *writerport.Contact, report *serverReport, now time.Time) error {
-	contact.NoteProof(report.provenAt)
-	links, err := listLinks(ctx, report.port)
-	if err == nil {
-		contact.NoteLinks(links, report.Group, now)
-	} else if errors.Is(err, sockdiag.ErrUnsupported) { // that must not stop all clients
-		contact.NoteProof(now)
-	}
-	return err
 }
 
 func listLinks(ctx context.Context, galeraPort uint16) ([]writerport.Link, error) {

@@ -120,21 +120,16 @@ func TestClientsOfPausedServerWait(t *testing.T) {
 	h.checkArrives(t)
 }
 
-func TestOnlyTheHolderHasRulesOfTheGuard(t *testing.T) {
+func TestOldRulesOfTheGuardAreRemoved(t *testing.T) {
 	n := porttest.Enter(t)
 	if n == nil {
 		return
 	}
-	startHolder(t, n, false, time.Minute) // a service that was killed has left these rules
+	startHolder(t, n, false, time.Minute)
+	server := Guarded{Address: netip.AddrPortFrom(porttest.Node(false), 3306), Socket: t.TempDir() + "/socket"}
 	guard := Guard{Log: io.Discard}
-	for _, c := range []struct{ ip, check string }{
-		{porttest.Node(false).String(), "nft list tables | grep -q holdfast-hold"},
-		{"192.0.2.10", `test -z "$(nft list tables)"`},
-	} {
-		server := Guarded{Address: netip.AddrPortFrom(netip.MustParseAddr(c.ip), 3306), Socket: t.TempDir() + "/socket"}
-		if err := guard.Update(t.Context(), server); err != nil {
-			t.Fatal(err)
-		}
-		n.Run(c.check)
+	if err := guard.Update(t.Context(), server); err != nil {
+		t.Fatal(err)
 	}
+	n.Run(`test -z "$(nft list tables)"`)
 }

@@ -18,7 +18,7 @@ import (
 
 const (
 	reportInterval = time.Second
-	// refusalPause keeps a refused login from filling the log of the server.
+	// refusalPause keeps a refused login from filling the log of the server, and a failing nft from using a core.
 	refusalPause = 10 * time.Second
 	// The weight is that of Galera's present view, but an operator can raise it. The size changes only after the running DDL.
 	weightQuery  = "SHOW GLOBAL STATUS WHERE Variable_name IN ('wsrep_cluster_weight', 'wsrep_cluster_size', 'Threads_connected')"
@@ -92,10 +92,10 @@ func (s *serverWatch) readWhileOpen(ctx context.Context) error {
 	return err
 }
 
-// read takes the first report as a proof, since the agent has just admitted the clients.
 func (s *serverWatch) read(ctx context.Context, conn *mariadb.Conn, needsProof bool) error {
-	next := serverReport{provenAt: time.Now()}
+	var next serverReport
 	if needsProof {
+		next.provenAt = time.Now()
 		if _, err := conn.Query(ctx, "SET STATEMENT wsrep_sync_wait=1 FOR SELECT 1"); err != nil {
 			return err
 		}
@@ -110,9 +110,11 @@ func (s *serverWatch) read(ctx context.Context, conn *mariadb.Conn, needsProof b
 	size, sizeErr := strconv.Atoi(values["wsrep_cluster_size"])
 	members := min(weight, size)
 	timers, timersErr := options.ParseTimers(values["options"])
-	address := options.ParseProvider(values["options"]).Get("gmcast.listen_addr")
+	provider := options.ParseProvider(values["options"])
+	address := provider.Get("gmcast.listen_addr")
 	port, portErr := strconv.ParseUint(address[strings.LastIndex(address, ":")+1:], 10, 16)
-	if values["options"] == "" { // in maintenance mode, an operator can run the server without Galera
+	// In maintenance mode, an operator can run the server without Galera. Multicast has no acknowledgements.
+	if values["wsrep_cluster_weight"] == "" || provider.Get("gmcast.mcast_addr") != "" {
 		next.Group = writerport.Group{Members: 1, Keepalive: reportInterval}
 		s.store(&next)
 	} else if errors.Join(weightErr, sizeErr, timersErr, portErr) == nil && members > 0 { // it is in the primary component

@@ -38,21 +38,6 @@ func OpenPort(ctx context.Context, m host.Machine) error {
 	return (&portKeeper{Machine: m}).update(ctx)
 }
 
-// startPort starts maintainPort. The result waits until the guard has removed its rules, but not for a disk that hangs.
-func startPort(ctx context.Context, m host.Machine, log io.Writer) (wait func()) {
-	ended := make(chan struct{})
-	go func() {
-		maintainPort(ctx, m, log)
-		close(ended)
-	}()
-	return func() {
-		select {
-		case <-ended:
-		case <-time.After(3 * time.Second):
-		}
-	}
-}
-
 // maintainPort updates the port until ctx ends, and runs the guard of the holder. The port stays open afterwards, so a restart
 // of the service ends no connection.
 func maintainPort(ctx context.Context, m host.Machine, log io.Writer) {
@@ -65,9 +50,6 @@ func maintainPort(ctx context.Context, m host.Machine, log io.Writer) {
 		}
 		return err
 	})
-	if err := guard.Update(context.WithoutCancel(ctx), port.Guarded{}); err != nil {
-		fmt.Fprintln(log, err)
-	}
 }
 
 // update keeps the last configuration if it cannot read the CIB, so that a bad disk does not close the port.

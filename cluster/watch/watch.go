@@ -59,10 +59,10 @@ func Run(ctx context.Context, m host.Machine, log io.Writer) {
 	w.progress = watchdog.New()
 	w.startEqual(ctx)
 	defer w.startAlter(ctx)()
-	defer startPort(ctx, m, log)()
 	// A query that hangs must not delay the end of the service.
 	go w.pacemaker.run(ctx)
 	go w.alerter.run(ctx)
+	go maintainPort(ctx, m, log)
 	go host.Repeat(ctx, io.Discard, func() error { return w.pulses.Run(ctx) }) // the verdict shows a failure
 	go host.Repeat(ctx, log, func() error { return w.watchDisks(ctx) })
 	go host.Repeat(ctx, log, func() error { return w.watchBackupLock(ctx) })

@@ -19,7 +19,6 @@ import (
 // Observation is the state of the local server after its connection to a peer has closed.
 type Observation struct {
 	options.Timers
-	IsRouted      bool // the cluster has the inner address
 	IsPrimary     bool
 	IsOperational bool // wsrep_evs_state: the members are not changing
 	Members       int  // of the last primary view, with this server
@@ -67,12 +66,8 @@ func Decide(o Observation) Decision {
 	return Decision{Timeout: timeout, Hold: o.Check * 14 / 5}
 }
 
-// shortest returns the lowest timeout. It lets a keepalive be late by half of its period. It also grows with
-// the usual timeout, because an operator sets a long one for servers that pause.
+// shortest returns the lowest timeout. A firewall can refuse the connections to a holder that lives, so it leaves that holder the
+// time to hold its clients. It also grows with the usual timeout, because an operator sets a long one for servers that pause.
 func (o Observation) shortest() time.Duration {
-	shortest := max(o.Keepalive*3/2, o.Suspect*3/10)
-	if o.IsRouted { // a firewall can refuse the connections to a holder that lives, and no ARP draws its clients away
-		shortest = max(shortest, writerport.LongestSilence(o.Keepalive))
-	}
-	return shortest.Truncate(time.Millisecond)
+	return max(writerport.LongestSilence(o.Keepalive), o.Suspect*3/10).Truncate(time.Millisecond)
 }

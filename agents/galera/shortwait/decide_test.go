@@ -10,7 +10,7 @@ import (
 const ms = time.Millisecond
 
 func TestDecide(t *testing.T) {
-	lowered := Decision{Timeout: 150 * ms, Hold: 140 * ms}
+	lowered := Decision{Timeout: 200 * ms, Hold: 140 * ms}
 	for _, test := range []struct {
 		name   string
 		change func(*Observation)
@@ -18,10 +18,10 @@ func TestDecide(t *testing.T) {
 	}{
 		{"one of three has died", func(*Observation) {}, lowered},
 		{"one of five has died", func(o *Observation) { o.Members, o.Silences = 5, []time.Duration{0, ms, 40 * ms} }, lowered},
-		{"the connection has just closed", func(o *Observation) { o.SinceClose = 4 * ms }, Decision{Delay: 96 * ms}},
+		{"the connection has just closed", func(o *Observation) { o.SinceClose = 4 * ms }, Decision{Delay: 146 * ms}},
 		{"a late decision has a larger margin", func(o *Observation) { o.SinceClose = 230 * ms }, Decision{Timeout: 280 * ms, Hold: 140 * ms}},
 		{"the usual timeout expires soon", func(o *Observation) { o.SinceClose = 400 * ms }, Decision{}},
-		{"a live peer has been silent", func(o *Observation) { o.Silences[0] = 41 * ms }, Decision{Delay: 5 * ms}},
+		{"a live peer has been silent", func(o *Observation) { o.Silences[0] = 91 * ms }, Decision{Delay: 5 * ms}},
 		{"a second peer hangs", func(o *Observation) { o.SinceClose, o.Silences[0] = 400*ms, 400*ms }, Decision{}},
 		{"one of two has died", func(o *Observation) { o.Members, o.Silences = 2, nil }, Decision{}},
 		{"one of three has left the view", func(o *Observation) { o.Members = 2 }, Decision{}},
@@ -34,13 +34,12 @@ func TestDecide(t *testing.T) {
 		{"non-primary", func(o *Observation) { o.IsPrimary = false }, Decision{}},
 		{"no gvwstate.dat", func(o *Observation) { o.Members = 0 }, Decision{}},
 		{"an operator has set a short timeout", func(o *Observation) { o.Suspect = 200 * ms }, Decision{}},
-		{"an operator has set a long timeout", func(o *Observation) { o.Suspect = 5000 * ms }, Decision{Delay: 1350 * ms}},
-		{"a routed holder needs time to hold its clients", func(o *Observation) { o.IsRouted = true }, Decision{Delay: 50 * ms}},
-		{"an operator has set rare keepalives", func(o *Observation) { o.Keepalive = 160 * ms }, Decision{Delay: 90 * ms}},
+		{"an operator has set a long timeout", func(o *Observation) { o.Suspect = 5000 * ms }, Decision{Delay: 1300 * ms}},
+		{"an operator has set rare keepalives", func(o *Observation) { o.Keepalive = 160 * ms }, Decision{Delay: 120 * ms}},
 	} {
 		o := Observation{
 			Suspect: 500 * ms, Keepalive: 100 * ms, Check: 50 * ms, IsPrimary: true, IsOperational: true,
-			Members: 3, Silences: []time.Duration{20 * ms}, SinceClose: 100 * ms, SinceLowered: time.Hour,
+			Members: 3, Silences: []time.Duration{20 * ms}, SinceClose: 150 * ms, SinceLowered: time.Hour,
 		}
 		test.change(&o)
 		if got := Decide(o); got != test.want {

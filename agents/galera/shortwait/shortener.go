@@ -7,7 +7,6 @@ import (
 	"maps"
 	"net"
 	"net/netip"
-	"os"
 	"slices"
 	"strconv"
 	"time"
@@ -15,7 +14,6 @@ import (
 	"github.com/coreos/go-systemd/v22/journal"
 	"golang.org/x/sys/unix"
 
-	"holdfast/internal/rules/writerport"
 	"holdfast/internal/rules/wsrep"
 	"holdfast/internal/system/mariadb"
 	"holdfast/internal/system/sockdiag"
@@ -132,12 +130,11 @@ func (s *Shortener) observe(ctx context.Context, session mariadb.Session, closed
 	if err != nil {
 		return Observation{}, err
 	}
-	_, bridgeErr := os.Stat("/sys/class/net/" + writerport.Bridge)
 	silences, err := listSilences(ctx, s.ports())
 	return Observation{
 		Timers: timers, IsPrimary: true, IsOperational: status["wsrep_evs_state"] == "OPERATIONAL",
 		Members: len(view.Members), Silences: slices.Collect(maps.Values(silences)),
-		SinceClose: time.Since(closed), SinceLowered: time.Since(s.lowered), IsRouted: bridgeErr == nil,
+		SinceClose: time.Since(closed), SinceLowered: time.Since(s.lowered),
 	}, err
 }
 

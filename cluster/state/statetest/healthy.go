@@ -94,7 +94,7 @@ func newHealthy(t testing.TB) *Machine {
 	for i, name := range []string{"db1", "db2", "db3"} {
 		m.Nodes[name] = &Node{Role: "Promoted", Attributes: map[string]string{"holdfast-member": name}}
 		m.Greetings[fmt.Sprintf("192.168.205.7%d 2224", i+1)] = ""
-		corosync.WriteString(fmt.Sprintf("node {\n ring0_addr: 192.168.205.7%d\n name: %s\n}\n", i+1, name))
+		fmt.Fprintf(&corosync, "node {\n ring0_addr: 192.168.205.7%d\n name: %s\n}\n", i+1, name)
 	}
 	m.configure()
 	m.Write(state.CorosyncFile, corosync.String())

@@ -30,16 +30,23 @@ const (
 	EncryptionEvent = 164 // the next events are encrypted
 	compressedEvent = 165 // a QueryEvent with a compressed text, if the server runs with log_bin_compress
 
-	IntvarEvent, RandEvent, UserVarEvent = 5, 13, 14  // values for the next statement
-	WriteEvent, UpdateEvent, DeleteEvent = 23, 24, 25 // rows
+	// Values for the next statement.
+	IntvarEvent  = 5
+	RandEvent    = 13
+	UserVarEvent = 14
+	// Rows.
+	WriteEvent  = 23
+	UpdateEvent = 24
+	DeleteEvent = 25
 )
 
 // An event has a header, a content, and perhaps a checksum. The header has its time, its type, the ID of the server, its length,
 // the offset of the next event, and flags.
 const (
-	HeaderLength, ChecksumLength = 19, 4
-	lengthOffset, flagsOffset    = 9, 17
-	inUseFlag                    = 1 // of a FormatEvent: the server has not closed the file
+	HeaderLength              = 19
+	ChecksumLength            = 4
+	lengthOffset, flagsOffset = 9, 17
+	inUseFlag                 = 1 // of a FormatEvent: the server has not closed the file
 )
 
 // ErrDamaged means that an event is shorter than its fields.

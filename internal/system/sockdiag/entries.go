@@ -24,7 +24,13 @@ const (
 
 // The states of a socket that matter here (linux/tcp_states.h).
 const (
-	Established, SynSent, FinWait2, TimeWait, Closed, CloseWait, Listen = 1, 2, 5, 6, 7, 8, 10
+	Established = 1
+	SynSent     = 2
+	FinWait2    = 5
+	TimeWait    = 6
+	Closed      = 7
+	CloseWait   = 8
+	Listen      = 10
 	// AllStates has the bit 1<<state for each state.
 	AllStates = 1<<13 - 1
 )
