@@ -30,9 +30,9 @@ const (
 		mariadb -N -B -e 'SELECT @@wsrep_mode'`
 )
 
-// startOldCluster creates a cluster with the packages of oldCommit and these settings, and starts chaos. The lab ends with
-// the test. The options of the result have the present packages.
-func startOldCluster(t *testing.T, settings map[string]string) *fixture {
+// startOldCluster creates a cluster with the packages of oldCommit and these settings, and starts chaos with more options. The
+// lab ends with the test. The options of the result have the present packages.
+func startOldCluster(t *testing.T, settings map[string]string, more ...string) *fixture {
 	t.Helper()
 	f := newFixture(t)
 	present := f.options.Debs
@@ -45,7 +45,7 @@ func startOldCluster(t *testing.T, settings map[string]string) *fixture {
 	maps.Copy(all, settings)
 	must(t, f.CreateCluster(t.Context(), all, testWriter{t}))
 	must(t, f.prepareCluster(t.Context()))
-	f.client = f.startClient(t)
+	f.client = f.startClient(t, more...)
 	t.Cleanup(func() { f.stopClient(t) })
 	return f
 }

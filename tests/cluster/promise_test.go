@@ -12,7 +12,7 @@ import (
 
 // testPromises has one step for each promise. They share a cluster, because make test has no time for a second one.
 func testPromises(t *testing.T) {
-	f := startOldCluster(t, nil)
+	f := startOldCluster(t, nil, "--interval", "250ms") // at the usual rate, the clients use a third of two cores
 	f.runSteps(t, []step{
 		{"rolling upgrade from the last release", testUpgradeFromLastRelease},
 		{"one writer in a planned move", func(t *testing.T, f *fixture) {
