@@ -168,6 +168,7 @@ func startCluster(t *testing.T) *cluster {
 		return append([]string{
 			"--no-defaults", "--user=root", "--datadir=" + dir, "--tmpdir=" + dir, "--innodb-buffer-pool-size=32M",
 			"--innodb-log-file-size=8M", "--innodb-flush-log-at-trx-commit=0", "--innodb-file-per-table=0", "--debug-no-sync",
+			"--innodb-undo-tablespaces=0", // the default of MariaDB 11.8 has files that stateTransfer does not copy
 		}, more...)
 	}
 	install := exec.Command("/usr/sbin/mariadbd", options(c.dir+"/db1", "--bootstrap")...)
