@@ -29,7 +29,7 @@ func sourceURL(given, directory string) (string, error) {
 // needs only one file, and trusts the key only for this source.
 func sourcesFile(address, suite, publicKey string) string {
 	var text strings.Builder
-	text.WriteString(fmt.Sprintf("Types: deb\nURIs: %s\nSuites: %s\nComponents: %s\nSigned-By:\n", address, suite, component))
+	fmt.Fprintf(&text, "Types: deb\nURIs: %s\nSuites: %s\nComponents: %s\nSigned-By:\n", address, suite, component)
 	for line := range strings.Lines(publicKey) {
 		if line == "\n" { // an empty line would end the stanza
 			line = ".\n"
