@@ -148,7 +148,7 @@ func (s *session) exchange(ifLost outcome, query string, values ...any) *mysql.R
 	refusal, isRefused := errors.AsType[*mysql.MyError](err)
 	switch {
 	case isRefused && refusal.Code == mysql.ER_DUP_ENTRY: // only the statement is undone
-	case isRefused && refusal.Code == mysql.ER_LOCK_DEADLOCK:
+	case isRefused && (refusal.Code == mysql.ER_LOCK_DEADLOCK || refusal.Code == mysql.ER_CHECKREAD): // MariaDB 11.8 also has the second
 		tx.outcome = rolledBack
 	default:
 		if isRefused || strings.Contains(err.Error(), "timeout") { // the library keeps only the text
