@@ -31,10 +31,16 @@ func testRoutedBench(t *testing.T) {
 	must(t, single.Kill())
 
 	moveWriter := func(t *testing.T, f *fixture) { f.moveFloatingIPTo(t, otherNode(f.waitCalm(t, vip))) }
+	// With the delay, the fixed rate of measureLongestWait is more than two cores can commit, so it would measure a queue.
+	measureWait := func(fault func(*testing.T, *fixture)) string {
+		b.waitCalm(t, vip)
+		b.waitSuccessor(t, vip)
+		return fmt.Sprintf("%.2f", b.measureGaps(t, fault, proxyAddress)[0].Seconds())
+	}
 	var moves, kills []string
 	for range benchRounds {
-		moves = append(moves, fmt.Sprintf("%.2f", b.measureLongestWait(t, moveWriter)))
-		kills = append(kills, fmt.Sprintf("%.2f", b.measureLongestWait(t, killHolder)))
+		moves = append(moves, measureWait(moveWriter))
+		kills = append(kills, measureWait(killHolder))
 	}
 	b.enableLoadBalancers(t)
 	var cuts []string
@@ -42,6 +48,7 @@ func testRoutedBench(t *testing.T) {
 		t.Run("power-cut", func(t *testing.T) {
 			holder, _, _ := b.waitSuccessor(t, vip)
 			b.startHAProxyWith(t, clustercheckBalancer(holder))
+			time.Sleep(8 * time.Second) // until its third check, HAProxy gives a server up at the first failure
 			gaps := b.measureGaps(t, cutPowerOfHolder, proxyAddress, "127.0.0.1:"+haproxyPort)
 			cuts = append(cuts, fmt.Sprintf("%.2f s and %.2f s", gaps[0].Seconds(), gaps[1].Seconds()))
 		})
@@ -57,6 +64,7 @@ func testRoutedBench(t *testing.T) {
 		fmt.Sprintf("| longest wait: server killed | %s s |\n", strings.Join(kills, ", ")) +
 		fmt.Sprintf("| power cut: through the proxy, and through HAProxy with `clustercheck` | %s |\n", strings.Join(cuts, "; "))
 	fmt.Print("\n" + table + "\n")
+	publish(t, "routed", "make test-all ONLY=bench-routed", table)
 }
 
 // nodeAddress returns the own address of a node.
@@ -80,7 +88,7 @@ func clustercheckBalancer(active string) string {
 func (b proxyBench) measureGaps(t *testing.T, fault func(*testing.T, *fixture), addresses ...string) []time.Duration {
 	t.Helper()
 	const pause, afterGap = 10 * time.Millisecond, 50 // writes; the later ones would measure the boot of the node
-	const shortestGap = 400 * time.Millisecond
+	const shortestGap = 100 * time.Millisecond
 	ctx, cancel := context.WithTimeout(t.Context(), defaultTimeout)
 	defer cancel()
 	gaps := make([]time.Duration, len(addresses))
