@@ -47,6 +47,7 @@ func testRoutedBench(t *testing.T) {
 	for range benchRounds {
 		t.Run("power-cut", func(t *testing.T) {
 			holder, _, _ := b.waitSuccessor(t, vip)
+			b.runOnEachNode(t, enableHealthChecks) // a boot ends them
 			b.startHAProxyWith(t, clustercheckBalancer(holder))
 			time.Sleep(8 * time.Second) // until its third check, HAProxy gives a server up at the first failure
 			gaps := b.measureGaps(t, cutPowerOfHolder, proxyAddress, "127.0.0.1:"+haproxyPort)
@@ -64,7 +65,7 @@ func testRoutedBench(t *testing.T) {
 		fmt.Sprintf("| longest wait: server killed | %s s |\n", strings.Join(kills, ", ")) +
 		fmt.Sprintf("| power cut: through the proxy, and through HAProxy with `clustercheck` | %s |\n", strings.Join(cuts, "; "))
 	fmt.Print("\n" + table + "\n")
-	publish(t, "routed", "make test-all ONLY=bench-routed", table)
+	publish(t, "routed", "test-all ONLY=bench-routed", "\n"+table+"\n")
 }
 
 // nodeAddress returns the own address of a node.
@@ -101,6 +102,7 @@ func (b proxyBench) measureGaps(t *testing.T, fault func(*testing.T, *fixture), 
 			signalReady := sync.OnceFunc(ready.Done)
 			defer signalReady()
 			var last time.Time
+			defer func() { gaps[i] = max(gaps[i], time.Since(last)) }() // a client that has not recovered
 			for written := 0; written < afterGap && wait.For(ctx, pause); {
 				if _, err := db.ExecContext(ctx, "INSERT INTO app_bench.pulse VALUES ()"); err != nil {
 					continue
