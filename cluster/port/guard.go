@@ -77,6 +77,7 @@ func (g *Guard) run(ctx context.Context, address netip.AddrPort, server *serverW
 	}
 	var contact writerport.Contact
 	var until, heldSince time.Time // the second is zero without a hold
+	var lapse writerport.Lapse
 	var hasSeenPeer bool
 	var lastProblem string
 	for pause := time.Duration(0); ; {
@@ -90,13 +91,13 @@ func (g *Guard) run(ctx context.Context, address netip.AddrPort, server *serverW
 		if !hasSeenPeer { // the agent has just admitted the clients
 			contact.NoteProof(now)
 		}
-		if !now.Before(until) { // the kernel may have begun a hold, even if the contact is back by now
-			heldSince = cmp.Or(heldSince, now)
-		}
 		contact.NoteProof(report.provenAt)
 		links, err := listLinks(ctx, report.port)
 		if err == nil {
 			contact.NoteLinks(links, report.Group, now)
+		}
+		if !now.Before(until) { // the kernel may have begun a hold, even if the contact is back by now
+			heldSince, lapse = cmp.Or(heldSince, now), writerport.NewLapse(links, now)
 		}
 		// Without a link, the kernel cannot list them, or the peers use another port. That must not stop all clients.
 		var rules writerport.Hold
@@ -105,15 +106,20 @@ func (g *Guard) run(ctx context.Context, address netip.AddrPort, server *serverW
 		}
 		until = contact.Until(report.Group)
 		isHeld := rules.IsNeeded() && !now.Before(until)
+		isOver := !heldSince.IsZero() && !isHeld && (!rules.IsNeeded() || lapse.IsOver(links, report.Group, report.provenAt))
 		tableErr := g.table.apply(ctx, writerport.HoldTable, rules.Rules())
-		if tableErr == nil && rules.IsNeeded() && !heldSince.IsZero() {
+		if tableErr == nil && rules.IsNeeded() && (isHeld || isOver) {
 			err = errors.Join(err, hold(isHeld))
 		}
-		if pause = min(writerport.LongestSilence(report.Keepalive)/3, writerport.HoldTime/2); isHeld {
-			server.requestProof()
-		} else {
+		if isOver {
 			g.logHold(heldSince)
-			heldSince, pause = time.Time{}, min(pause, time.Until(until))
+			heldSince = time.Time{}
+		}
+		if pause = min(writerport.LongestSilence(report.Keepalive)/3, writerport.HoldTime/2); !isHeld {
+			pause = min(pause, time.Until(until))
+		}
+		if !heldSince.IsZero() {
+			server.requestProof()
 		}
 		if tableErr != nil {
 			err, pause = tableErr, refusalPause
@@ -141,7 +147,7 @@ func listLinks(ctx context.Context, galeraPort uint16) ([]writerport.Link, error
 	for i, c := range connections {
 		links[i] = writerport.Link{
 			ID: c.Cookie, Peer: c.Peer, Idle: max(c.SinceSent, c.SinceAcknowledged),
-			Acknowledged: c.Acknowledged, IsDelivered: c.IsDelivered,
+			Acknowledged: c.Acknowledged, Written: c.Written,
 		}
 	}
 	return links, err

@@ -253,11 +253,11 @@ func testPausedHolderWithoutProxy(t *testing.T, f *fixture) {
 	f.waitCalm(t, vip)
 	f.runOnHolder(t, "CREATE OR REPLACE DATABASE app_zones; CREATE TABLE app_zones.majority (id INT PRIMARY KEY)")
 	holder, successor, _ := f.waitSuccessor(t, vip)
+	writer := f.openWriterPort(t, successor)
 	reader, err := f.openWriterPort(t, holder).Conn(t.Context())
 	must(t, err)
 	defer reader.Close()
 	must(t, f.Freeze(t.Context(), holder))
-	writer := f.openWriterPort(t, successor)
 	waitUntil(t, f.timeout, "a write at "+successor, func(ctx context.Context) (string, bool) {
 		_, err := writer.ExecContext(ctx, "REPLACE INTO app_zones.majority VALUES (1)")
 		return fmt.Sprint(err), err == nil
@@ -267,7 +267,9 @@ func testPausedHolderWithoutProxy(t *testing.T, f *fixture) {
 		ctx, cancel := context.WithTimeout(t.Context(), f.timeout)
 		defer cancel()
 		var rows int
-		if err := reader.QueryRowContext(ctx, "SELECT COUNT(*) FROM app_zones.majority").Scan(&rows); err == nil && rows == 0 {
+		err := reader.QueryRowContext(ctx, "SELECT COUNT(*) FROM app_zones.majority").Scan(&rows)
+		t.Logf("the read at %s has found %d rows, with the error %v", holder, rows, err)
+		if err == nil && rows == 0 {
 			t.Errorf("%s has answered with old data after its pause", holder)
 		}
 	})

@@ -17,7 +17,7 @@ type Link struct {
 	Peer         netip.Addr
 	Idle         time.Duration // since the last data to the peer, or since its last packet, whichever is longer
 	Acknowledged uint64        // bytes
-	IsDelivered  bool          // the peer has acknowledged all data
+	Written      uint64
 }
 
 // Group is what the server has last reported in a primary view.
@@ -55,7 +55,7 @@ func (c *Contact) NoteLinks(links []Link, g Group, now time.Time) {
 		}
 		acknowledged[l.ID] = l.Acknowledged
 		// A peer that receives nothing still sends packets, but they acknowledge no new data.
-		isReceived := l.IsDelivered || l.Acknowledged > last
+		isReceived := l.Acknowledged == l.Written || l.Acknowledged > last
 		if at := now.Add(-l.Idle); isReceived && at.After(c.received[l.Peer]) {
 			c.received[l.Peer] = at
 		}
@@ -70,3 +70,31 @@ func (c *Contact) NoteLinks(links []Link, g Group, now time.Time) {
 
 // Until returns the time from which the clients must wait.
 func (c *Contact) Until(g Group) time.Time { return c.at.Add(LongestSilence(g.Keepalive)) }
+
+// Lapse is a time at which the contact had expired, so the kernel may hold the clients. The zero value is none.
+//
+// [Contact] is not enough to end that hold. After a pause, the acknowledgements for the data from before it look like new ones.
+type Lapse struct {
+	at      time.Time
+	written map[uint64]uint64 // by link
+}
+
+// NewLapse returns the lapse at a reading of all links.
+func NewLapse(links []Link, now time.Time) Lapse {
+	l := Lapse{at: now, written: map[uint64]uint64{}}
+	for _, link := range links {
+		l.written[link.ID] = link.Written
+	}
+	return l
+}
+
+// IsOver reports whether a causal read has begun since the lapse, or enough peers have acknowledged data that were written since.
+func (l Lapse) IsOver(links []Link, g Group, provenAt time.Time) bool {
+	peers := map[netip.Addr]bool{}
+	for _, link := range links {
+		if written, isKnown := l.written[link.ID]; isKnown && link.Acknowledged > written {
+			peers[link.Peer] = true
+		}
+	}
+	return provenAt.After(l.at) || 2*(len(peers)+1) >= g.Members
+}

@@ -14,7 +14,8 @@ type peerState func(at time.Duration) (Link, bool)
 // busy always has data on their way, and idle has none.
 func busy(at time.Duration) (Link, bool) { return Link{Acknowledged: uint64(at/ms) + 1}, true }
 func idle(at time.Duration) (Link, bool) {
-	return Link{Idle: at % (100 * ms), Acknowledged: uint64(at/(100*ms)) + 1, IsDelivered: true}, true
+	sent := uint64(at/(100*ms)) + 1
+	return Link{Idle: at % (100 * ms), Acknowledged: sent, Written: sent}, true
 }
 
 // during replaces a busy link from the first second for a time.
@@ -31,7 +32,7 @@ func cut(since time.Duration) (Link, bool) { return Link{Idle: since, Acknowledg
 func mute(time.Duration) (Link, bool)      { return Link{Acknowledged: 1001}, true }
 func closed(time.Duration) (Link, bool)    { return Link{}, false }
 func hung(since time.Duration) (Link, bool) {
-	return Link{Idle: since, Acknowledged: 1001, IsDelivered: true}, true
+	return Link{Idle: since, Acknowledged: 1001, Written: 1001}, true
 }
 
 func TestContact(t *testing.T) {
@@ -87,6 +88,27 @@ func TestContact(t *testing.T) {
 		}
 		if from != c.from || until != c.until {
 			t.Errorf("%s: the clients wait from %v until %v, want from %v until %v", name, from, until, c.from, c.until)
+		}
+	}
+}
+
+func TestLapseEndsOnlyWithNewEvidence(t *testing.T) {
+	began, peer := time.Unix(1000, 0), netip.MustParseAddr("192.0.2.2")
+	lapse := NewLapse([]Link{{ID: 1, Peer: peer, Acknowledged: 100, Written: 130}}, began)
+	for name, test := range map[string]struct {
+		link     Link
+		members  int
+		provenAt time.Time
+		want     bool
+	}{
+		"data from before the pause": {Link{ID: 1, Acknowledged: 130}, 3, began.Add(-ms), false},
+		"later data":                 {Link{ID: 1, Acknowledged: 131}, 3, time.Time{}, true},
+		"one peer of four":           {Link{ID: 1, Acknowledged: 131}, 5, time.Time{}, false},
+		"a later connection":         {Link{ID: 2, Acknowledged: 500}, 3, time.Time{}, false},
+		"a later causal read":        {Link{ID: 2, Acknowledged: 500}, 3, began.Add(ms), true},
+	} {
+		if got := lapse.IsOver([]Link{test.link}, Group{Members: test.members}, test.provenAt); got != test.want {
+			t.Errorf("%s: the lapse is over: %v, want %v", name, got, test.want)
 		}
 	}
 }

@@ -17,7 +17,7 @@ const (
 	destroyedTCPGroups = 1<<0 | 1<<2 // SKNLGRP_INET_TCP_DESTROY and SKNLGRP_INET6_TCP_DESTROY
 	infoAttribute      = 2           // INET_DIAG_INFO, a struct tcp_info
 
-	messageSize, idOffset, uidOffset, inodeOffset = 72, 4, 64, 68 // of struct inet_diag_msg
+	messageSize, idOffset, queueOffset, uidOffset, inodeOffset = 72, 4, 60, 64, 68 // of struct inet_diag_msg
 	// struct inet_diag_sockid begins with the local port, and that of the peer.
 	idSize, localOffset, peerOffset, cookieOffset = 48, 4, 20, 40
 )
@@ -44,6 +44,7 @@ type Entry struct {
 	State       byte
 	UID         uint32
 	Inode       uint32        // 0 if its process has closed it
+	Queued      uint32        // the bytes that were written, and are not yet acknowledged
 	Info        *unix.TCPInfo // nil if it was not requested
 
 	family byte
@@ -186,7 +187,7 @@ func parseEntry(data []byte) Entry {
 	number := binary.NativeEndian
 	e := Entry{
 		family: data[0], State: data[1], id: [idSize]byte(data[idOffset:]),
-		UID: number.Uint32(data[uidOffset:]), Inode: number.Uint32(data[inodeOffset:]),
+		UID: number.Uint32(data[uidOffset:]), Inode: number.Uint32(data[inodeOffset:]), Queued: number.Uint32(data[queueOffset:]),
 	}
 	e.Local, e.Peer = e.address(localOffset, 0), e.address(peerOffset, 2)
 	for rest := data[messageSize:]; len(rest) >= unix.SizeofRtAttr; {

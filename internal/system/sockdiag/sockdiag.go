@@ -25,8 +25,7 @@ type Connection struct {
 	Segments uint32        // received packets with data
 
 	SinceSent, SinceAcknowledged time.Duration // since the last data to the peer, and since its last packet of any kind
-	Acknowledged                 uint64        // bytes
-	IsDelivered                  bool          // the peer has acknowledged all that was written
+	Written, Acknowledged        uint64        // bytes
 }
 
 // members are the connections of members among some sockets.
@@ -40,7 +39,7 @@ func (m *members) add(e Entry) {
 	c.Silence, c.Segments = time.Duration(e.Info.Last_data_recv)*time.Millisecond, e.Info.Data_segs_in
 	c.SinceSent = time.Duration(e.Info.Last_data_sent) * time.Millisecond
 	c.SinceAcknowledged = time.Duration(e.Info.Last_ack_recv) * time.Millisecond
-	c.Acknowledged, c.IsDelivered = e.Info.Bytes_acked, e.Info.Unacked == 0 && e.Info.Notsent_bytes == 0
+	c.Written, c.Acknowledged = e.Info.Bytes_acked+uint64(e.Queued), e.Info.Bytes_acked
 	*m = append(*m, c)
 }
 
