@@ -15,6 +15,7 @@ import (
 	"github.com/google/nftables"
 	"golang.org/x/sys/unix"
 
+	"holdfast/internal/base/clock"
 	"holdfast/internal/rules/writerport"
 	"holdfast/internal/system/sockdiag"
 )
@@ -81,11 +82,9 @@ func (g *Guard) run(ctx context.Context, address netip.AddrPort, server *serverW
 	var hasSeenPeer bool
 	var lastProblem string
 	for pause := time.Duration(0); ; {
-		select {
-		case <-ctx.Done():
+		if err := clock.Sleep(ctx, pause); err != nil {
 			g.logHold(heldSince)
 			return
-		case <-time.After(pause):
 		}
 		report, now := server.last.Load(), time.Now()
 		if !hasSeenPeer { // the agent has just admitted the clients

@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"holdfast/internal/base/clock"
 	"holdfast/internal/rules/writerport"
 	"holdfast/internal/system/mariadb"
 	"holdfast/internal/system/mariadb/options"
@@ -64,10 +65,7 @@ func (s *serverWatch) run(ctx context.Context) {
 		} else if mariadb.Number(err) != 0 || errors.Is(err, errFull) {
 			pause = reportInterval
 		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(pause):
-		}
+		_ = clock.Sleep(ctx, pause) // the loop ends with ctx
 	}
 }
 
