@@ -137,6 +137,9 @@ func (a *agent) admit(ctx context.Context, req *ocf.Request, s settings, now *si
 		req.Log.Info("the server has not caught up yet, so the statements of its clients wait", "reason", lag)
 	}
 	_ = a.admission.MarkAdmitted(req.Resource(), begin) // without it, a service that was delayed gives the address up
+	if isWriter {
+		_ = a.admission.MarkWriter(begin) // a full /run must not stop the clients
+	}
 	return add()
 }
 

@@ -1,6 +1,6 @@
 // Command notify is the server's wsrep_notify_cmd. It passes each view to holdfast-takeover.service, and waits until
 // the service has acted on it. The server commits nothing of the new view before this program has ended. So it also
-// ends the vote on DDL here, which all servers must do at one position.
+// ends the vote on DDL here, which all servers must do at one position, and holds back a holder that returns.
 package main
 
 import (
@@ -12,20 +12,25 @@ import (
 	"strings"
 	"time"
 
+	"holdfast/agents/internal/admission"
 	"holdfast/agents/internal/lease"
 	"holdfast/internal/base/proc"
 	"holdfast/internal/system/vote"
 )
 
-// timeout limits the wait, because the server has no limit of its own. A service that is late still gets the view.
-const timeout = time.Second
+const (
+	// timeout limits the wait for the service, because the server has no limit of its own. A service that is late still gets the view.
+	timeout      = time.Second
+	pollInterval = 10 * time.Millisecond
+)
 
 func main() {
 	args := os.Args[1:]
 	if !slices.Contains(args, "--primary") {
 		return // only the state of the server has changed
 	}
-	sent := []string{lease.TimeOption, fmt.Sprint(lease.Now())} // a service that hangs reads the view much later
+	now := lease.Now()
+	sent := []string{lease.TimeOption, fmt.Sprint(now)} // a service that hangs reads the view much later
 	ended := make(chan error)
 	go func() { // beside the takeover, which must not wait
 		ctx, cancel := context.WithTimeout(context.Background(), timeout)
@@ -39,9 +44,34 @@ func main() {
 	if err := <-ended; err != nil {
 		fmt.Fprintf(os.Stderr, "holdfast: could not end the vote on DDL at this view: %v; holdfast-cluster.service ends it\n", err)
 	}
+	if isMissed(args) {
+		awaitEndOfWriter(admission.Server{Directory: lease.Directory}, now)
+	}
 	if err != nil {
 		fmt.Fprintf(os.Stderr, "holdfast: the early takeover did not get Galera's view: %v; see systemctl status holdfast-takeover.socket holdfast-takeover.service\n", err)
 		os.Exit(1)
+	}
+}
+
+// isMissed reports whether the others have formed this primary view without the server, which now rejoins.
+func isMissed(args []string) bool {
+	has := func(option, value string) bool {
+		at := slices.Index(args, option)
+		return at >= 0 && at+1 < len(args) && args[at+1] == value
+	}
+	return has("--primary", "yes") && has("--index", "-1")
+}
+
+// awaitEndOfWriter returns when the node has given up the floating IP that it had before a missed view, and has killed its sessions.
+// They would commit beside those of the next holder. The wait needs no limit: a server that rejoins delays no other one.
+func awaitEndOfWriter(server admission.Server, view lease.Moment) {
+	warning := time.AfterFunc(timeout, func() {
+		fmt.Fprintln(os.Stderr, "holdfast: the server rejoins when this node has given the floating IP up, and has ended its sessions; "+
+			"see systemctl status holdfast-takeover.service")
+	})
+	defer warning.Stop()
+	for server.HasWriterFromBefore(view) {
+		time.Sleep(pollInterval)
 	}
 }
 

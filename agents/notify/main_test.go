@@ -6,9 +6,12 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
+	"holdfast/agents/internal/admission"
 	"holdfast/agents/internal/lease"
 )
 
@@ -43,6 +46,43 @@ func TestSendWaitsForTheService(t *testing.T) {
 	if err := <-result; err != nil {
 		t.Error(err)
 	}
+}
+
+func TestIsMissed(t *testing.T) {
+	for args, want := range map[string]bool{
+		"--status joiner --primary yes --index -1 --members a/db1/x,b/db2/x": true,
+		"--status synced --primary yes --index 1 --members a/db1/x,b/db2/x":  false,
+		"--status disconnecting --primary no --index -1":                     false,
+		"--primary yes --index":                                              false,
+	} {
+		if got := isMissed(strings.Fields(args)); got != want {
+			t.Errorf("isMissed(%s) = %v", args, got)
+		}
+	}
+}
+
+func TestHolderWaitsWithoutLimit(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const admitted, view, renewed = 1, 2, 3
+		server := admission.Server{Directory: t.TempDir()}
+		if err := server.SetSocket(filepath.Join(server.Directory, "no-socket")); err != nil {
+			t.Fatal(err)
+		}
+		awaitEndOfWriter(server, view) // it has never been the holder
+		if err := server.MarkWriter(admitted); err != nil {
+			t.Fatal(err)
+		}
+		const patience = 10 * timeout
+		begin := time.Now()
+		time.AfterFunc(patience, func() {
+			if err := server.MarkWriter(renewed); err != nil {
+				t.Error(err)
+			}
+		})
+		if awaitEndOfWriter(server, view); time.Since(begin) < patience {
+			t.Errorf("the server has gone on after %v with the sessions of a writer", time.Since(begin))
+		}
+	})
 }
 
 // A command that hangs would stop the commits of all servers.

@@ -16,6 +16,7 @@ import (
 func hungServiceCases() []routineCase {
 	return []routineCase{
 		{name: "hung-services", expected: "old views, and restarts by the watchdog, move no client", run: testHungServices},
+		{name: "hung-holder", expected: "an excluded holder whose daemons hang commits nothing when it returns", run: testHungHolder},
 	}
 }
 
@@ -43,6 +44,37 @@ func (f *fixture) suspendTakeover(t *testing.T, node string) (pid string) {
 func (f *fixture) continueTakeover(t *testing.T, node string) {
 	t.Helper()
 	f.run(t, node, "systemctl", "kill", "--kill-whom=main", "--signal=CONT", "holdfast-takeover")
+}
+
+// testHungHolder leaves no daemon on the holder that could give the address up.
+func testHungHolder(t *testing.T, f *fixture) {
+	holder, _, _ := f.waitSuccessor(t, vip)
+	f.runSQL(t, holder, "CREATE OR REPLACE TABLE chaos.late (id INT PRIMARY KEY)")
+	f.suspendTakeover(t, holder)
+	_, successor, _ := f.waitSuccessor(t, vip)
+	session := f.openSessionOn(t, holder, lab.FloatingIP+":3306")
+	f.changeNode(t, holder, "pkill -STOP -x pacemaker-execd", "pkill -CONT -x pacemaker-execd")
+	session.finish("INSERT INTO chaos.late SELECT 1 + SLEEP(12)")
+	waitStatements := func(want string) {
+		const count = "SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE INFO LIKE 'INSERT INTO chaos.late%'"
+		waitUntil(t, f.timeout, want+" running statements", func(ctx context.Context) (string, bool) {
+			out, err := f.Exec(ctx, holder, "mariadb", "-Ne", "SET wsrep_sync_wait=0, wsrep_on=OFF; "+count)
+			return fmt.Sprint(out, err), strings.TrimSpace(out) == want
+		})
+	}
+	waitStatements("1")
+	f.isolateServer(t, holder, true)
+	f.waitAddress(t, successor, vip, "leased")
+	f.isolateServer(t, holder, false)
+	f.waitPrimaryComponent(t, successor, 3)
+	waitStatements("0")
+	if rows := f.runSQL(t, successor, "SELECT COUNT(*) FROM chaos.late"); rows != "0" {
+		t.Errorf("a session of the old holder has committed beside the new one")
+	}
+	f.continueTakeover(t, holder)
+	f.waitSynced(t)
+	f.undoAllChanges(t)
+	f.waitCalm(t, vip)
 }
 
 func testHungServices(t *testing.T, f *fixture) {

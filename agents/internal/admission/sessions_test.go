@@ -93,7 +93,7 @@ func TestBlockedKill(t *testing.T) {
 		}
 		path, count := relay(t, socket, test.connections)
 		s := Server{Directory: t.TempDir()}
-		check(errors.Join(s.SetSocket(path), s.MarkFormerWriter()))
+		check(errors.Join(s.SetSocket(path), s.MarkWriter(0), s.MarkFormerWriter()))
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		conn, err := s.Open(ctx)
 		check(err)
@@ -102,6 +102,9 @@ func TestBlockedKill(t *testing.T) {
 		conn.Close()
 		if !errors.Is(err, test.want) || s.IsFormerWriter() != (test.want != nil) {
 			t.Fatalf("with %d connections: %v, former writer %v; want %v", test.connections, err, s.IsFormerWriter(), test.want)
+		}
+		if s.HasWriterFromBefore(1) != s.IsFormerWriter() {
+			t.Errorf("with %d connections, notify would wait: %v", test.connections, s.HasWriterFromBefore(1))
 		}
 		if test.want == nil && (count.Load() != clients+1 || slices.ContainsFunc(sessions, func(c *mariadb.Conn) bool { return c.Ping(t.Context()) == nil })) {
 			t.Errorf("a session has survived, or %d connections are not one for each KILL and one more", count.Load())
