@@ -1,7 +1,6 @@
 package port
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -76,52 +75,33 @@ func (g *Guard) run(ctx context.Context, address netip.AddrPort, server *serverW
 		return
 	case <-server.first:
 	}
-	var contact writerport.Contact
-	var until, heldSince time.Time // the second is zero without a hold
-	var lapse writerport.Lapse
-	var hasSeenPeer bool
+	var decisions writerport.Guard
+	var order writerport.Order
 	var lastProblem string
-	for pause := time.Duration(0); ; {
-		if err := clock.Sleep(ctx, pause); err != nil {
-			g.logHold(heldSince)
+	for next := time.Now(); ; {
+		if err := clock.Sleep(ctx, time.Until(next)); err != nil {
+			if !order.IsOver {
+				g.logHold(order.Waited)
+			}
 			return
 		}
-		report, now := server.last.Load(), time.Now()
-		if !hasSeenPeer { // the agent has just admitted the clients
-			contact.NoteProof(now)
+		r := *server.last.Load()
+		r.Server, r.At = address, time.Now()
+		var err error
+		r.Links, err = listLinks(ctx, r.GaleraPort)
+		r.HasFailed = err != nil
+		order = decisions.Next(r)
+		next = r.At.Add(order.Pause)
+		if tableErr := g.table.apply(ctx, writerport.HoldTable, order.Table.Rules()); tableErr != nil {
+			err, next = tableErr, time.Now().Add(refusalPause)
+		} else if order.Table.IsNeeded() && (order.IsHeld || order.IsOver) {
+			err = errors.Join(err, hold(order.IsHeld))
 		}
-		contact.NoteProof(report.provenAt)
-		links, err := listLinks(ctx, report.port)
-		if err == nil {
-			contact.NoteLinks(links, report.Group, now)
+		if order.IsOver {
+			g.logHold(order.Waited)
 		}
-		if !now.Before(until) { // the kernel may have begun a hold, even if the contact is back by now
-			heldSince, lapse = cmp.Or(heldSince, now), writerport.NewLapse(links, now)
-		}
-		// Without a link, the kernel cannot list them, or the peers use another port. That must not stop all clients.
-		var rules writerport.Hold
-		if hasSeenPeer = hasSeenPeer || len(links) > 0; hasSeenPeer {
-			rules = writerport.Hold{Server: address, GaleraPort: report.port, Group: report.Group}
-		}
-		until = contact.Until(report.Group)
-		isHeld := rules.IsNeeded() && !now.Before(until)
-		isOver := !heldSince.IsZero() && !isHeld && (!rules.IsNeeded() || lapse.IsOver(links, report.Group, report.provenAt))
-		tableErr := g.table.apply(ctx, writerport.HoldTable, rules.Rules())
-		if tableErr == nil && rules.IsNeeded() && (isHeld || isOver) {
-			err = errors.Join(err, hold(isHeld))
-		}
-		if isOver {
-			g.logHold(heldSince)
-			heldSince = time.Time{}
-		}
-		if pause = min(writerport.LongestSilence(report.Keepalive)/3, writerport.HoldTime/2); !isHeld {
-			pause = min(pause, time.Until(until))
-		}
-		if !heldSince.IsZero() {
+		if order.NeedsProof {
 			server.requestProof()
-		}
-		if tableErr != nil {
-			err, pause = tableErr, refusalPause
 		}
 		if err != nil && err.Error() != lastProblem && ctx.Err() == nil {
 			lastProblem = err.Error()
@@ -131,8 +111,8 @@ func (g *Guard) run(ctx context.Context, address netip.AddrPort, server *serverW
 }
 
 // logHold leaves out short holds, of which a busy server has many. It does not wait, because the journal may wait for a disk.
-func (g *Guard) logHold(since time.Time) {
-	if held := time.Since(since); !since.IsZero() && held > writerport.HoldTime/2 {
+func (g *Guard) logHold(held time.Duration) {
+	if held > writerport.HoldTime/2 {
 		go fmt.Fprintf(g.Log, "the clients of the floating IP have waited for %.1f s, "+
 			"because the peers did not acknowledge the data of the server\n", held.Seconds())
 	}

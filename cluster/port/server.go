@@ -29,20 +29,13 @@ const (
 // errFull ends a session that would take the last connection from a client or an administrator.
 var errFull = errors.New("the server has no free connection")
 
-// serverReport is what the server has reported in its last primary view.
-type serverReport struct {
-	writerport.Group
-	port     uint16    // of Galera
-	provenAt time.Time // when the last successful causal read began
-}
-
 // serverWatch reads the server for the guard, which must never wait for it.
 type serverWatch struct {
 	socket string
 	log    io.Writer
 	wake   chan struct{}
-	first  chan struct{} // closed when last has a report
-	last   atomic.Pointer[serverReport]
+	first  chan struct{}                      // closed when last has a report
+	last   atomic.Pointer[writerport.Reading] // what the server has reported in its last primary view
 }
 
 func (s *serverWatch) requestProof() {
@@ -91,14 +84,14 @@ func (s *serverWatch) readWhileOpen(ctx context.Context) error {
 }
 
 func (s *serverWatch) read(ctx context.Context, conn *mariadb.Conn, needsProof bool) error {
-	var next serverReport
+	var next writerport.Reading
 	if needsProof {
-		next.provenAt = time.Now()
-		if _, err := conn.Query(ctx, "SET STATEMENT wsrep_sync_wait=1 FOR SELECT 1"); err != nil {
+		next.ProvenAt = time.Now()
+		if err := conn.CatchUp(ctx); err != nil {
 			return err
 		}
 	} else if last := s.last.Load(); last != nil {
-		next.provenAt = last.provenAt
+		next.ProvenAt = last.ProvenAt
 	}
 	values, err := conn.Values(ctx, weightQuery, optionsQuery)
 	if err != nil {
@@ -116,7 +109,7 @@ func (s *serverWatch) read(ctx context.Context, conn *mariadb.Conn, needsProof b
 		next.Group = writerport.Group{Members: 1, Keepalive: reportInterval}
 		s.store(&next)
 	} else if errors.Join(weightErr, sizeErr, timersErr, portErr) == nil && members > 0 { // it is in the primary component
-		next.Group, next.port = writerport.Group{Members: members, Keepalive: timers.Keepalive}, uint16(port)
+		next.Group, next.GaleraPort = writerport.Group{Members: members, Keepalive: timers.Keepalive}, uint16(port)
 		s.store(&next)
 	}
 	used, _ := strconv.Atoi(values["Threads_connected"]) // the server always has both
@@ -126,7 +119,7 @@ func (s *serverWatch) read(ctx context.Context, conn *mariadb.Conn, needsProof b
 	return nil
 }
 
-func (s *serverWatch) store(report *serverReport) {
+func (s *serverWatch) store(report *writerport.Reading) {
 	if s.last.Swap(report) == nil {
 		close(s.first)
 	}

@@ -5,13 +5,13 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/vishvananda/netlink/nl"
 	"golang.org/x/sys/unix"
 
 	"holdfast/internal/base/program"
+	"holdfast/internal/rules/writerport"
 )
 
 const nftTimeout = 10 * time.Second
@@ -22,10 +22,10 @@ type table struct {
 	written [][]byte // the same, as the kernel lists them. A saved ruleset can bring back other ones.
 }
 
-// apply runs no program unless the rules have changed or are missing. Commands without a chain delete the table.
+// apply runs no program unless the rules have changed or are missing.
 func (t *table) apply(ctx context.Context, name, rules string) error {
 	present := listRules(name)
-	if len(present) == 0 && !strings.Contains(rules, "chain") ||
+	if len(present) == 0 && rules == writerport.Deletion(name) ||
 		len(present) > 0 && rules == t.rules && slices.EqualFunc(present, t.written, bytes.Equal) {
 		return nil
 	}

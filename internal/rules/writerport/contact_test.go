@@ -92,6 +92,32 @@ func TestContact(t *testing.T) {
 	}
 }
 
+// After a pause, the peer has acknowledged the last data, and the contact looks new. The hold must last until later data arrive.
+func TestGuardAfterPause(t *testing.T) {
+	start, group := time.Unix(1e9, 0), Group{Members: 3, Keepalive: 100 * ms}
+	var guard Guard
+	for _, step := range []struct {
+		at                    time.Duration
+		acknowledged, written uint64
+		idle                  time.Duration
+		want                  Order
+	}{
+		{at: 0, acknowledged: 10, written: 10, want: Order{NeedsProof: true}},
+		{at: 50 * ms, acknowledged: 20, written: 30, want: Order{IsOver: true, Waited: 50 * ms}},
+		{at: 100 * ms, acknowledged: 20, written: 30},
+		{at: 3000 * ms, acknowledged: 30, written: 30, want: Order{NeedsProof: true}},
+		{at: 3300 * ms, acknowledged: 30, written: 40, idle: 300 * ms, want: Order{IsHeld: true, NeedsProof: true, Waited: 300 * ms}},
+		{at: 3350 * ms, acknowledged: 50, written: 50, want: Order{NeedsProof: true, Waited: 350 * ms}},
+		{at: 3400 * ms, acknowledged: 60, written: 60, want: Order{IsOver: true, Waited: 400 * ms}},
+	} {
+		link := Link{ID: 1, Acknowledged: step.acknowledged, Written: step.written, Idle: step.idle}
+		got := guard.Next(Reading{Group: group, At: start.Add(step.at), Links: []Link{link}})
+		if step.want.Table, step.want.Pause = (Hold{Group: group}), got.Pause; got != step.want {
+			t.Errorf("at %v, the order is %+v, want %+v", step.at, got, step.want)
+		}
+	}
+}
+
 func TestLapseEndsOnlyWithNewEvidence(t *testing.T) {
 	began, peer := time.Unix(1000, 0), netip.MustParseAddr("192.0.2.2")
 	lapse := NewLapse([]Link{{ID: 1, Peer: peer, Acknowledged: 100, Written: 130}}, began)

@@ -31,7 +31,7 @@ func (h Hold) IsNeeded() bool { return h.Group.Members > 2 }
 // server sends nothing to its peers, and the first data after such a silence begin a hold.
 func (h Hold) Rules() string {
 	if !h.IsNeeded() {
-		return deletion(HoldTable)
+		return Deletion(HoldTable)
 	}
 	family := "ip"
 	if h.Server.Addr().Is6() {
@@ -39,7 +39,7 @@ func (h Hold) Rules() string {
 	}
 	// TCP repeats a dropped packet. A connection may still begin, so that the check of a balancer does not take a slow node for dead.
 	client := fmt.Sprintf("%s daddr %s tcp dport %d tcp flags & (syn | rst) == 0", family, h.Server.Addr(), h.Server.Port())
-	return deletion(HoldTable) + fmt.Sprintf(`table inet %[1]s {
+	return Deletion(HoldTable) + fmt.Sprintf(`table inet %[1]s {
 	set %[2]s { type inet_proto; flags dynamic, timeout; timeout %[3]dms; }
 	set sending { type inet_proto; flags dynamic, timeout; timeout %[4]dms; elements = { tcp }; }
 	chain note_data {

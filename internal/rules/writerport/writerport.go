@@ -58,7 +58,7 @@ func (p Port) IsOnlyWay() bool { return p.IsOpen() && IsInner(p.Target) }
 // the floating IP.
 func (p Port) Rules(serverPort int) string {
 	if !p.IsOpen() {
-		return deletion(Table)
+		return Deletion(Table)
 	}
 	match, family := "meta nfproto ipv4", "ip"
 	if p.Target.Is6() {
@@ -73,7 +73,7 @@ func (p Port) Rules(serverPort int) string {
 	refuse := fmt.Sprintf("meta l4proto tcp ct status dnat ct direction original ct original proto-dst %d fib daddr type != local "+
 		"reject with tcp reset", p.Number)
 	// The hook output is for the clients on the node itself. nftables 1.0.6 has no name for its priority.
-	return deletion(Table) + fmt.Sprintf(`table inet %[1]s {
+	return Deletion(Table) + fmt.Sprintf(`table inet %[1]s {
 	chain translate { type nat hook prerouting priority -100; %[2]s; }
 	chain translate_own { type nat hook output priority -100; %[2]s; }
 	chain refuse { type filter hook prerouting priority 0; %[3]s; }
@@ -82,7 +82,7 @@ func (p Port) Rules(serverPort int) string {
 `, Table, translate, refuse)
 }
 
-// deletion returns the commands that delete a table. The first one creates a missing table, so that the second cannot fail.
-func deletion(table string) string {
+// Deletion returns the commands that delete a table. The first one creates a missing table, so that the second cannot fail.
+func Deletion(table string) string {
 	return "table inet " + table + "\ndelete table inet " + table + "\n"
 }

@@ -35,8 +35,8 @@ const (
 	AllStates = 1<<13 - 1
 )
 
-// ErrUnsupported means that the kernel has refused a list.
-var ErrUnsupported = errors.New("the kernel does not list TCP connections; load the module tcp_diag")
+// errUnsupported means that the kernel has refused a list.
+var errUnsupported = errors.New("the kernel does not list TCP connections; load the module tcp_diag")
 
 // Entry is a TCP socket of any process.
 type Entry struct {
@@ -173,7 +173,7 @@ func (s Socket) receive(use func(Entry)) (isLast bool, err error) {
 		isLast = m.Header.Type == unix.NLMSG_DONE
 		hasErrorNumber := isLast && len(m.Data) >= 4 && binary.NativeEndian.Uint32(m.Data) != 0
 		if m.Header.Type == unix.NLMSG_ERROR || hasErrorNumber {
-			return false, ErrUnsupported
+			return false, errUnsupported
 		}
 		if len(m.Data) >= messageSize {
 			use(parseEntry(m.Data))
