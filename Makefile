@@ -34,6 +34,7 @@ CASES  ?=
 CLUSTERS ?= $(shell [ "$$(nproc)" -ge 4 ] && echo 2 || echo 1)
 DURATION ?=
 SEED   ?=
+VMS    ?=
 PARTIAL ?=
 
 .PHONY: help
@@ -77,6 +78,11 @@ test: ## run the linters, the unit tests and the main lab tests, in about 30 min
 test-all: deb ## run all tests, for hours, or only some: ONLY="name ...", CLUSTERS=2 in parallel, CONTINUE=1, PUBLISH=1
 	@packaging/preflight test
 	$(if $(TARGETS),$(MAKE) --no-print-directory --keep-going TARGETS= $(TARGETS),ONLY="$(ONLY)" TIER=long CLUSTERS=$(CLUSTERS) $(suite) -timeout 24h)
+
+.PHONY: test-vm
+test-vm: deb ## crash the kernel and cut the power of virtual machines with Debian 13; VMS=db1 leaves the other nodes containers
+	@packaging/preflight vm
+	SUITE=trixie VMS="$(VMS)" ONLY=virtual-machines $(suite) -run '^TestSuite$$' -timeout 4h
 
 # Short forms of make test-all ONLY=...
 cluster-test:      rows = lab scenario

@@ -66,6 +66,7 @@ func table() []row {
 		alone("routed-faults", long, testRoutedFaults),
 		alone("bench-proxy", suite.ByName, testProxyBench),
 		alone("bench-routed", suite.ByName, testRoutedBench),
+		alone("virtual-machines", suite.ByName, testVirtualMachines),
 		alone("size", suite.ByName, testSize),
 		alone("schema-size", suite.ByName, testSchemaSize),
 		alone("clock", suite.ByName, goTest("-tags", "lab,clock", "-run", "^TestCrmbridgeClockSteps$", "./tests/cluster")),

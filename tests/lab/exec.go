@@ -12,6 +12,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"holdfast/tests/lab/labd"
 )
 
 // nodePath is the PATH of root on a Debian machine.
@@ -57,16 +59,17 @@ func (l *Lab) ExecInput(ctx context.Context, node string, input io.Reader, args 
 // run runs a command on a node with these standard streams. If the command fails, the error is an
 // [*ExecError] without Stderr. When ctx ends, the command is killed.
 func (l *Lab) run(ctx context.Context, node string, stdin io.Reader, stdout, stderr io.Writer, args ...string) error {
-	paths, err := l.findNodePaths(ctx, node)
+	status, err := l.runningNode(ctx, node)
 	if err != nil {
 		return err
 	}
+	paths := l.nodePaths(status)
 	cgroup, err := os.Open(paths.cgroup)
 	if err != nil {
 		return fmt.Errorf("%s has no power: %w", node, err)
 	}
 	defer cgroup.Close()
-	command := paths.command("", args)
+	command := l.command(status, "", args)
 	cmd := exec.CommandContext(ctx, command[0], command[1:]...)
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = stdin, stdout, stderr
 	// In the node's cgroup, the command is frozen and killed together with the node.
@@ -109,15 +112,15 @@ func continueProcess(nsenter *os.Process, done <-chan struct{}) {
 // ReplaceProcess replaces this process by a command on a node (execve(2)). So it returns only after
 // an error. An interactive command keeps the terminal.
 func (l *Lab) ReplaceProcess(ctx context.Context, node string, args ...string) error {
-	paths, err := l.findNodePaths(ctx, node)
+	status, err := l.runningNode(ctx, node)
 	if err != nil {
 		return err
 	}
 	self := []byte(fmt.Sprint(os.Getpid()))
-	if err := os.WriteFile(filepath.Join(paths.cgroup, "cgroup.procs"), self, 0); err != nil {
+	if err := os.WriteFile(filepath.Join(l.nodePaths(status).cgroup, "cgroup.procs"), self, 0); err != nil {
 		return fmt.Errorf("join the cgroup of %s: %w", node, err)
 	}
-	return execProgram(paths.command(os.Getenv("TERM"), args))
+	return execProgram(l.command(status, os.Getenv("TERM"), args))
 }
 
 // ReplaceProcessByClient replaces this process by a command in the lab's network, outside the nodes
@@ -147,13 +150,13 @@ func (l *Lab) clientCommand(args []string) []string {
 	return append([]string{"nsenter", fmt.Sprintf("--net=/proc/%d/ns/net", l.pid), "--"}, args...)
 }
 
-// ReadFile reads a file of a running node, without a process there.
+// ReadFile reads a file of a running container, without a process there.
 func (l *Lab) ReadFile(ctx context.Context, node, path string) ([]byte, error) {
-	paths, err := l.findNodePaths(ctx, node)
+	status, err := l.runningNode(ctx, node)
 	if err != nil {
 		return nil, err
 	}
-	return os.ReadFile(filepath.Join(filepath.Dir(paths.namespaces), "root", path))
+	return os.ReadFile(filepath.Join(filepath.Dir(l.nodePaths(status).namespaces), "root", path))
 }
 
 // nodePaths has the paths that a process needs to enter a node.
@@ -162,28 +165,43 @@ type nodePaths struct {
 	cgroup     string // directory of the cgroup that the node sees as its root
 }
 
-// findNodePaths returns the directories of a running node's namespaces and cgroup. A node that is
-// off, crashed or frozen is an error. The paths go through the /proc of the lab daemon, because the
-// process IDs are those of its PID namespace.
-func (l *Lab) findNodePaths(ctx context.Context, node string) (nodePaths, error) {
+// runningNode returns the status of a node. A node that is off, crashed or frozen is an error.
+func (l *Lab) runningNode(ctx context.Context, node string) (labd.NodeStatus, error) {
 	status, err := l.nodeStatus(ctx, node)
 	if err != nil {
-		return nodePaths{}, err
+		return status, err
 	}
 	if status.Crashed {
-		return nodePaths{}, fmt.Errorf("%s has crashed (labctl power off %s, then power on)", node, node)
+		return status, fmt.Errorf("%s has crashed (labctl power off %s, then power on)", node, node)
 	}
 	if status.Init == 0 {
-		return nodePaths{}, fmt.Errorf("%s has no power (labctl power on %s)", node, node)
+		return status, fmt.Errorf("%s has no power (labctl power on %s)", node, node)
 	}
 	if status.Frozen { // the command would freeze too, and could not be ended
-		return nodePaths{}, fmt.Errorf("%s is frozen (labctl thaw %s)", node, node)
+		return status, fmt.Errorf("%s is frozen (labctl thaw %s)", node, node)
 	}
+	return status, nil
+}
+
+// nodePaths returns the directories of a running node's namespaces and cgroup. The paths go through the /proc
+// of the lab daemon, because the process IDs are those of its PID namespace.
+func (l *Lab) nodePaths(node labd.NodeStatus) nodePaths {
 	root := fmt.Sprintf("/proc/%d/root", l.pid)
-	return nodePaths{
-		namespaces: fmt.Sprintf("%s/proc/%d/ns", root, status.Init),
-		cgroup:     filepath.Join(root, "sys/fs/cgroup", status.Cgroup, "payload"), // nspawn creates it for the node's processes
-	}, nil
+	paths := nodePaths{
+		namespaces: fmt.Sprintf("%s/proc/%d/ns", root, node.Init), cgroup: filepath.Join(root, "sys/fs/cgroup", node.Cgroup),
+	}
+	if !node.Virtual {
+		paths.cgroup += "/payload" // nspawn creates it for the node's processes
+	}
+	return paths
+}
+
+// command returns the command line that runs args in a node.
+func (l *Lab) command(node labd.NodeStatus, term string, args []string) []string {
+	if node.Virtual {
+		return l.sshCommand(node, args)
+	}
+	return l.nodePaths(node).command(term, args)
 }
 
 // command returns the command line that runs args in the node, with the environment of a new login.

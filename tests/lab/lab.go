@@ -95,6 +95,8 @@ type Options struct {
 	Routed bool
 	// Delay is the time that the router adds to a packet between two nodes, and to a round trip of a client.
 	Delay time.Duration
+	// Virtual has the names of the nodes that are virtual machines with Debian 13, instead of containers. They cannot be kept.
+	Virtual []string
 }
 
 // Lab is a running lab.
@@ -211,6 +213,12 @@ func start(ctx context.Context, opts Options, state *os.File, tree, hash string)
 	config := labd.Config{
 		ID: labID(state.Name()), State: state.Name(), Image: tree, DiskSize: opts.DiskSize, Memory: opts.Memory, DieWithParent: opts.DieWithParent,
 		Switch: labd.SwitchConfig{Address: Outside, Prefix: Prefix, Port: PowerPort, User: PowerUser, Password: PowerPassword},
+	}
+	if len(opts.Virtual) > 0 {
+		config.Virtual, config.DiskSize = opts.Virtual, labd.VirtualDiskSize
+		if config.VirtualImage, err = image.Ensure(ctx, opts.CacheDir, image.VirtualRecipe(), opts.Progress); err != nil {
+			return nil, err
+		}
 	}
 	if opts.Routed {
 		config.Switch.Prefix = routedPrefix

@@ -166,7 +166,7 @@ func removeUnusedImages(cacheDir string) error {
 	if err != nil {
 		return fmt.Errorf("read the image cache: %w", err)
 	}
-	var current []string
+	current := []string{imagePrefix + VirtualRecipe().Key()}
 	for _, suite := range Suites() {
 		current = append(current, imagePrefix+NodeRecipe(suite).Key())
 	}

@@ -54,8 +54,7 @@ func NodeRecipe(suite string) Recipe {
 		Hooks: []string{
 			// networkd configures the lab's network, as in the example in packaging/network.
 			`chroot "$1" systemctl --quiet enable systemd-networkd.service`,
-			// Each node needs its own machine ID, so the image must not have one.
-			`: > "$1/etc/machine-id"; rm -f "$1/etc/hostname" "$1/etc/resolv.conf" "$1/var/lib/dbus/machine-id"`,
+			forgetHost,
 			`rm -rf "$1"/var/log/journal/* "$1"/var/cache/apt/*.bin`,
 			// Otherwise, systemctl enable and disable reload systemd six times for each service that
 			// also has a script for SysV init.
@@ -69,6 +68,21 @@ func NodeRecipe(suite string) Recipe {
 		},
 	}
 }
+
+// VirtualRecipe returns the recipe of the image of virtual machines: Debian 13 with its own kernel and ifupdown, and without
+// the changes that make a container faster. It has all that the package holdfast depends on.
+func VirtualRecipe() Recipe {
+	node := NodeRecipe("trixie")
+	return Recipe{
+		Suite: node.Suite,
+		Packages: append(node.Packages, "linux-image-amd64", "initramfs-tools", "apparmor", "udev", "e2fsprogs", "ifupdown",
+			"openssh-server", "ca-certificates", "chrony", "ipmitool", "percona-toolkit"),
+		Hooks: []string{forgetHost},
+	}
+}
+
+// forgetHost is a hook. Each node needs its own machine ID, so the image must not have one.
+const forgetHost = `: > "$1/etc/machine-id"; rm -f "$1/etc/hostname" "$1/etc/resolv.conf" "$1/var/lib/dbus/machine-id"`
 
 // Key returns an ID of the recipe. It changes whenever the recipe changes, or when a developer
 // increments the constant revision to have all images built again.

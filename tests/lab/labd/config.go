@@ -23,13 +23,16 @@ const (
 
 // Config is the configuration that the lab daemon reads from its standard input.
 type Config struct {
-	ID     string // part of the name of the lab's cgroup
-	State  string // absolute path of the state directory
-	Image  string // absolute path of the image's tree
-	Nodes  []NodeConfig
-	Spare  []NodeConfig // nodes without a machine at the start of the lab
-	Switch SwitchConfig
-	Router *RouterConfig // nil if all nodes share one segment
+	ID    string // part of the name of the lab's cgroup
+	State string // absolute path of the state directory
+	Image string // absolute path of the image's tree
+	Nodes []NodeConfig
+	Spare []NodeConfig // nodes without a machine at the start of the lab
+	// Virtual has the names of the nodes that are virtual machines, and VirtualImage is their tree.
+	Virtual      []string
+	VirtualImage string
+	Switch       SwitchConfig
+	Router       *RouterConfig // nil if all nodes share one segment
 	// DiskSize is the size of a new data disk in bytes; 0 for defaultDiskSize.
 	DiskSize int64
 	// Memory is the limit of each node in bytes; 0 for defaultMemory.
@@ -85,4 +88,5 @@ type NodeStatus struct {
 	Frozen  bool      `json:"frozen"`  // all of the node's processes are stopped
 	Crashed bool      `json:"crashed"` // all of the node's processes are dead, and power is on
 	Cgroup  string    `json:"cgroup"`  // of the node's processes, below /sys/fs/cgroup in the lab daemon
+	Virtual bool      `json:"virtual"` // Init is QEMU
 }

@@ -33,7 +33,7 @@ func (n *node) switchOff() (running bool) {
 	if n.crashed {
 		n.crashed, n.since = false, time.Now()
 	}
-	return n.nspawnEnded != nil
+	return n.ended != nil
 }
 
 // crash has the effect of cutPower, as a kernel panic does, but the power stays on until cutPower.
@@ -42,7 +42,7 @@ func (n *node) crash(ctx context.Context) error {
 	n.powerLock.Lock()
 	defer n.powerLock.Unlock()
 	n.mu.Lock()
-	running := n.nspawnEnded != nil
+	running := n.ended != nil
 	if running {
 		n.crashed, n.powerWanted = true, false // first, so that the switch never shows Off
 	}
@@ -92,11 +92,11 @@ func (n *node) killProcesses(ctx context.Context) error {
 	}
 	wait, cancel := context.WithTimeout(ctx, cutTimeout)
 	defer cancel()
-	if n.waitForNspawnEnd(wait) != nil {
+	if n.waitForEnd(wait) != nil {
 		if err := errors.Join(n.cgroup.kill(), n.disk.thaw()); err != nil { // the node may have frozen it again
 			return err
 		}
-		if err := n.waitForNspawnEnd(ctx); err != nil {
+		if err := n.waitForEnd(ctx); err != nil {
 			return err
 		}
 	}

@@ -64,7 +64,8 @@ func run(ready *os.File) error {
 	if err != nil {
 		return fmt.Errorf("open the state directory: %w", err)
 	}
-	startup, cancel := context.WithTimeout(ctx, downTimeout) // it may have to wait until an earlier lab daemon has ended
+	// It may have to wait until an earlier lab daemon has ended.
+	startup, cancel := context.WithTimeout(ctx, downTimeout+time.Duration(len(config.Virtual))*copyTimeout)
 	defer cancel()
 	d, err := newDaemon(startup, config, state)
 	if err != nil {

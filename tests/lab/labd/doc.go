@@ -10,5 +10,7 @@
 // other nodes. A power cut or a crash discards the unflushed writes of this disk, but not those of the
 // root. A shutdown, a reboot and the end of the lab discard nothing.
 //
+// A node can also be a virtual machine of QEMU, with its own kernel. Its only disk is a file on that data disk.
+//
 // Package image builds the image, and package lab installs packages.
 package labd

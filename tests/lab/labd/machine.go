@@ -17,7 +17,11 @@ import (
 func (n *node) makeMachine(ctx context.Context) error {
 	_, err := os.Stat(diskPath(n.lab, n.config.Name))
 	isNew := errors.Is(err, fs.ErrNotExist)
-	root, err := mountRoot(n.lab, n.config.Name)
+	config := n.lab
+	if n.isVirtual() {
+		config.Image = config.VirtualImage
+	}
+	root, err := mountRoot(config, n.config.Name)
 	if err != nil {
 		return err
 	}
@@ -32,8 +36,10 @@ func (n *node) makeMachine(ctx context.Context) error {
 	if err := trustSwitch(root, n.switchCertificate); err != nil { // each lab has another one, also with kept disks
 		return err
 	}
-	n.disk, err = mountDisk(ctx, n.lab, n.config.Name, root, isNew)
-	return err
+	if n.disk, err = mountDisk(ctx, n.lab, n.config.Name, root, isNew); err != nil || !n.isVirtual() {
+		return err
+	}
+	return n.makeVirtualDisk(ctx)
 }
 
 // hasMachine reports whether the node has a machine, on or off.

@@ -21,6 +21,8 @@ const (
 	memoryDropIn = "etc/systemd/system/mariadb.service.d/00-lab-memory.conf"
 )
 
+func (c Config) memory() int64 { return cmp.Or(c.Memory, defaultMemory) }
+
 // mountMemoryController does nothing on a host without the memory controller of cgroup v1.
 func mountMemoryController() error {
 	if _, ok := ownCgroup("memory"); !ok {
@@ -34,7 +36,7 @@ func mountMemoryController() error {
 // With cgroup v1, the node gets a cgroup below that of the lab daemon, and sees it as a container does. With cgroup v2,
 // a node cannot see a limit above its own cgroups. Only its server gets one then, so that it has the same sizes.
 func (n *node) limitMemory() ([]string, error) {
-	limit := strconv.FormatInt(cmp.Or(n.lab.Memory, defaultMemory), 10)
+	limit := strconv.FormatInt(n.lab.memory(), 10)
 	own, ok := ownCgroup("memory")
 	dir := filepath.Join(memoryMount, own, CgroupName(n.lab.ID), n.config.Name)
 	// The kernel starts a process in a cgroup only with version 2.

@@ -49,7 +49,7 @@ type node struct {
 	frozen      bool
 	crashed     bool          // power is on, but all processes were killed
 	init        int           // process ID of the node's init, 0 without power
-	nspawnEnded chan struct{} // closed when nspawn has ended; nil while it does not run
+	ended       chan struct{} // closed when nspawn or QEMU has ended; nil while it does not run
 	since       time.Time
 	cable       Cable
 }
@@ -61,6 +61,7 @@ func (n *node) status() NodeStatus {
 	return NodeStatus{
 		Name: n.config.Name, Address: n.config.Address, Power: string(n.powerState()), Cable: n.cable,
 		Init: n.init, Since: n.since, Frozen: n.frozen, Crashed: n.crashed, Cgroup: strings.TrimPrefix(string(n.cgroup), cgroupRoot),
+		Virtual: n.isVirtual(),
 	}
 }
 
@@ -69,7 +70,7 @@ func (n *node) powerState() power.State {
 	switch {
 	case n.crashed:
 		return power.On
-	case n.nspawnEnded == nil:
+	case n.ended == nil:
 		return power.Off
 	case n.halting:
 		return power.PoweringOff
@@ -86,19 +87,19 @@ func (n *node) powerOn(ctx context.Context) error {
 	defer n.powerLock.Unlock()
 	n.mu.Lock()
 	n.powerWanted = true
-	running := n.nspawnEnded != nil && !n.halting || n.crashed
+	running := n.ended != nil && !n.halting || n.crashed
 	n.mu.Unlock()
 	if running {
 		return nil
 	}
-	if err := n.waitForNspawnEnd(ctx); err != nil { // a graceful shutdown may not be finished yet
+	if err := n.waitForEnd(ctx); err != nil { // a graceful shutdown may not be finished yet
 		return err
 	}
 	return n.boot(ctx)
 }
 
-// boot starts systemd-nspawn and returns when the node's init runs. If this takes too long, it
-// returns an error, but nspawn continues. The caller holds powerLock, and the node is off.
+// boot starts the machine and returns when the node's init, or QEMU, runs. If this takes too long, it
+// returns an error, but the machine continues. The caller holds powerLock, and the node is off.
 func (n *node) boot(ctx context.Context) error {
 	if n.root == "" {
 		return fmt.Errorf("the machine %s was removed", n.config.Name)
@@ -114,29 +115,28 @@ func (n *node) boot(ctx context.Context) error {
 		return fmt.Errorf("open the node's cgroup: %w", err)
 	}
 	defer dir.Close()
-	nspawn, err := n.limitMemory()
+	command := n.nspawnCommand
+	if n.isVirtual() {
+		command = n.qemuCommand
+	}
+	cmd, err := command()
 	if err != nil {
 		return err
 	}
-	cmd := exec.Command(nspawn[0], append(nspawn[1:], "--quiet", "--register=no", "--keep-unit", "--directory="+n.root, "--machine="+n.config.Name,
-		"--network-veth", "--network-bridge="+n.lab.bridgeOf(n.config.Name), "--resolv-conf=off", "--console=read-only",
-		"--kill-signal=SIGRTMIN+3",
-		"--system-call-filter=adjtimex", // processes can read the state of the clock, as on a real machine, but not set the clock
-		"--bind="+n.disk.dataDirectory()+":/"+datadir, "--bind="+sharedSource+":"+SharedDirectory, "--boot")...)
 	cmd.Stdout, cmd.Stderr = n.console, n.console
 	cmd.SysProcAttr = &syscall.SysProcAttr{UseCgroupFD: true, CgroupFD: int(dir.Fd())}
 	if err := cmd.Start(); err != nil {
-		return fmt.Errorf("start %s: %w", nspawnProgram, err)
+		return fmt.Errorf("boot %s: %w", n.config.Name, err)
 	}
 	ended := make(chan struct{})
 	n.mu.Lock()
-	n.nspawnEnded, n.since, n.halting, n.frozen, n.init = ended, time.Now(), false, false, 0
+	n.ended, n.since, n.halting, n.frozen, n.init = ended, time.Now(), false, false, 0
 	n.mu.Unlock()
-	go n.handleNspawnEnd(cmd, ended)
+	go n.handleEnd(cmd, ended)
 
 	ctx, cancel := context.WithTimeout(ctx, bootTimeout)
 	defer cancel()
-	init, err := n.waitForInit(ctx, ended)
+	init, err := n.waitForInit(ctx, cmd.Process.Pid, ended)
 	if err != nil {
 		return err
 	}
@@ -147,13 +147,27 @@ func (n *node) boot(ctx context.Context) error {
 	return setPortState(n.config.Name, cable) // nspawn always sets the new port up
 }
 
-// handleNspawnEnd waits until systemd-nspawn has ended, and marks the node as off. If the node has
+// nspawnCommand returns the command that boots a container.
+func (n *node) nspawnCommand() (*exec.Cmd, error) {
+	nspawn, err := n.limitMemory()
+	if err != nil {
+		return nil, err
+	}
+	return exec.Command(nspawn[0], append(nspawn[1:], "--quiet", "--register=no", "--keep-unit",
+		"--directory="+n.root, "--machine="+n.config.Name,
+		"--network-veth", "--network-bridge="+n.lab.bridgeOf(n.config.Name), "--resolv-conf=off", "--console=read-only",
+		"--kill-signal=SIGRTMIN+3",
+		"--system-call-filter=adjtimex", // as on a real machine, processes can read the state of the clock; they cannot set it
+		"--bind="+n.disk.dataDirectory()+":/"+datadir, "--bind="+sharedSource+":"+SharedDirectory, "--boot")...), nil
+}
+
+// handleEnd waits until systemd-nspawn or QEMU has ended, and marks the node as off. If the node has
 // requested a reboot, it boots the node again. It closes ended.
-func (n *node) handleNspawnEnd(cmd *exec.Cmd, ended chan struct{}) {
+func (n *node) handleEnd(cmd *exec.Cmd, ended chan struct{}) {
 	err := cmd.Wait()
 	n.mu.Lock()
 	init := n.init
-	n.nspawnEnded, n.init, n.halting, n.frozen = nil, 0, false, false
+	n.ended, n.init, n.halting, n.frozen = nil, 0, false, false
 	if !n.crashed {
 		n.since = time.Now()
 	}
@@ -163,7 +177,7 @@ func (n *node) handleNspawnEnd(cmd *exec.Cmd, ended chan struct{}) {
 		_, _ = unix.Wait4(init, nil, unix.WNOHANG, nil)
 	}
 	close(ended)
-	log.Printf("%s: power is off (%s: %v)", n.config.Name, nspawnProgram, cmd.ProcessState)
+	log.Printf("%s: power is off (%v)", n.config.Name, cmd.ProcessState)
 	var exit *exec.ExitError
 	if errors.As(err, &exit) && exit.ExitCode() == exitReboot {
 		n.rebootIfWanted()
@@ -176,7 +190,7 @@ func (n *node) rebootIfWanted() {
 	n.powerLock.Lock()
 	defer n.powerLock.Unlock()
 	n.mu.Lock()
-	wanted := n.powerWanted && n.nspawnEnded == nil
+	wanted := n.powerWanted && n.ended == nil
 	n.mu.Unlock()
 	if !wanted {
 		return
@@ -188,15 +202,20 @@ func (n *node) rebootIfWanted() {
 }
 
 // waitForInit returns the process ID of the node's init as soon as it runs. It returns an error if
-// nspawn ends before, which closes ended, or if ctx ends.
-func (n *node) waitForInit(ctx context.Context, ended <-chan struct{}) (int, error) {
+// the machine ends before, which closes ended, or if ctx ends. For a virtual machine, it returns its own process, qemu.
+func (n *node) waitForInit(ctx context.Context, qemu int, ended <-chan struct{}) (int, error) {
 	for {
 		if init := findInit(n.cgroup); init != 0 {
 			return init, nil
 		}
+		if n.isVirtual() {
+			if err := n.connectVirtualPort(); err == nil { // it fails until QEMU has created the port
+				return qemu, nil
+			}
+		}
 		select {
 		case <-ended:
-			return 0, fmt.Errorf("%s ended before the node's init started; see %s.console", nspawnProgram, n.config.Name)
+			return 0, fmt.Errorf("the machine ended before the node's init started; see %s.console", n.config.Name)
 		case <-ctx.Done():
 			return 0, fmt.Errorf("wait for the node's init; see %s.console: %w", n.config.Name, ctx.Err())
 		case <-time.After(pollInterval):
@@ -211,6 +230,9 @@ func (n *node) requestShutdown() error {
 	defer n.powerLock.Unlock()
 	n.mu.Lock()
 	defer n.mu.Unlock()
+	if n.isVirtual() {
+		return errors.New("a virtual machine has no power button; run poweroff in it")
+	}
 	n.powerWanted = false
 	if n.init == 0 {
 		return nil
@@ -222,11 +244,11 @@ func (n *node) requestShutdown() error {
 	return nil
 }
 
-// waitForNspawnEnd waits until systemd-nspawn has ended, or returns an error when ctx ends. If
+// waitForEnd waits until systemd-nspawn or QEMU has ended, or returns an error when ctx ends. If
 // nspawn was killed, processes of the node may still run.
-func (n *node) waitForNspawnEnd(ctx context.Context) error {
+func (n *node) waitForEnd(ctx context.Context) error {
 	n.mu.Lock()
-	ended := n.nspawnEnded
+	ended := n.ended
 	n.mu.Unlock()
 	if ended == nil {
 		return nil
@@ -256,7 +278,7 @@ func (n *node) setCable(cable Cable) error {
 func (n *node) setFrozen(frozen bool) error {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if n.nspawnEnded == nil {
+	if n.ended == nil {
 		return fmt.Errorf("%s has no power", n.config.Name)
 	}
 	if err := setPortBlocked(n.config.Name, frozen); err != nil {
