@@ -80,7 +80,7 @@ func (o *options) addRunOptions(flags *pflag.FlagSet) {
 		"detect lost writes. You cannot combine --no-verify with --target, or with more than one repetition: a node may still be down "+
 		"when chaos injects the next fault.")
 	flags.BoolVar(&o.insertsOnly, "inserts-only", false, "Do not run the application clients, see APPLICATION CLIENTS in chaos(8). Then chaos "+
-		"cannot detect old reads, late writes, and two holders of a lock.")
+		"cannot detect old reads, late writes, and a lock that two clients get at once.")
 	flags.StringArrayVar(&o.clientValues, "client", nil, "A program that writes through the floating IP beside the other clients, as "+
 		"`NAME=COMMAND`: see CLIENTS in chaos(8). May be repeated.")
 	o.addFaultOptions(flags)

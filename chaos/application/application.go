@@ -141,8 +141,4 @@ func (c *Clients) ReadEffects(ctx context.Context, server *mariadb.Server) error
 }
 
 // History returns all operations. The clients must have ended.
-func (c *Clients) History() judge.History {
-	h := c.history
-	h.Interval = c.Interval
-	return h
-}
+func (c *Clients) History() judge.History { return c.history }

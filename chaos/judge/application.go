@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"holdfast/chaos/result"
-	"holdfast/chaos/timeline"
 )
 
 // Operation is a write of the counter, a read of the counter, or a turn with the lock.
@@ -26,29 +25,19 @@ type Operation struct {
 // History has the operations of package application, in any order.
 type History struct {
 	Writes, Reads, Turns []Operation
-	Interval             time.Duration  // between two reads of a client
-	Views                timeline.Nodes // empty if the nodes were not observed
 }
-
-const (
-	// minPause is how long the answers of a node must be overdue for a pause. No node is replaced in less time.
-	minPause = 250 * time.Millisecond
-	// wakingTime is the time that a server has after a pause to notice that Galera has excluded it.
-	wakingTime = 2 * time.Second
-)
 
 // CheckApplication returns the counts of a history, and at most one violation for each kind and node. injected is the
 // time of the fault.
 func CheckApplication(h History, injected time.Duration) (result.Application, []result.Violation) {
 	writes, reads, turns := effective(h.Writes), effective(h.Reads), effective(h.Turns)
 	counts := result.Application{Writes: len(writes), Reads: len(reads), Turns: len(turns)}
-	var old, late []finding
-	old, counts.WakingReads = findOldReads(reads, writes, wakeUps(slices.Concat(writes, reads, turns), h.Interval), &h.Views)
+	var late []finding
 	late, counts.LateWrites = findLateWrites(writes)
 	return counts, slices.Concat(
-		summarize(OldRead, "reads", old, injected),
+		summarize(OldRead, "reads", findOldReads(reads, writes), injected),
 		summarize(LateWrite, "writes", late, injected),
-		summarize(TwoLockHolders, "turns", findSharedTurns(turns), injected),
+		summarize(TwoLockHolders, "transactions", findSharedTurns(turns), injected),
 	)
 }
 
@@ -88,15 +77,10 @@ func summarize(kind, plural string, all []finding, injected time.Duration) []res
 	return violations
 }
 
-// findOldReads returns the reads that lack a write that was acknowledged before they started. It only counts those of a
-// paused holder: the node returned its own last write, and woke up after the missing write, shortly before the answer.
-// A node that lags returns the write of another node. A node that was in the view of the new holder, at that write or when it
-// answered again, was silent only because it did not have the floating IP. wakes is the result of wakeUps.
-func findOldReads(reads, writes []Operation, wakes map[string][]time.Duration, views *timeline.Nodes) (old []finding, waking int) {
-	writers := map[uint64]string{}
+// findOldReads returns the reads that lack a write that was acknowledged before they started.
+func findOldReads(reads, writes []Operation) (old []finding) {
 	var rising []Operation // acknowledged writes, sorted by Done and by Value
 	for _, w := range writes {
-		writers[w.Value] = w.Node
 		if w.IsAcknowledged && (len(rising) == 0 || w.Value > rising[len(rising)-1].Value) {
 			rising = append(rising, w)
 		}
@@ -107,44 +91,10 @@ func findOldReads(reads, writes []Operation, wakes map[string][]time.Duration, v
 			continue
 		}
 		missed := rising[next]
-		writer, isKnown := writers[r.Value]
-		isWaking := slices.ContainsFunc(wakes[r.Node], func(at time.Duration) bool {
-			return at > missed.Done && at <= r.Done && r.Done-at <= wakingTime &&
-				!wasMember(r.Node, views.Stays(missed.Node), missed.Done) && !wasMember(r.Node, views.Stays(missed.Node), at)
-		})
-		if isWaking && missed.Node != r.Node && (writer == r.Node || !isKnown) {
-			waking++
-			continue
-		}
 		old = append(old, finding{r, fmt.Sprintf("%s returned the value %d, although %s had acknowledged the value %d %v before the read started.",
 			r.Node, r.Value, missed.Node, missed.Value, (r.Started - missed.Done).Round(100*time.Microsecond))})
 	}
-	return old, waking
-}
-
-// wasMember reports whether the stays of another node show that node was in the primary component at a time. Samples can
-// be late, so the stay must also cover minPause before and after it.
-func wasMember(node string, stays []timeline.NodeStay, at time.Duration) bool {
-	return slices.ContainsFunc(stays, func(s timeline.NodeStay) bool {
-		return s.Primary && slices.Contains(s.Members, node) && s.From <= at-minPause && s.To >= at+minPause
-	})
-}
-
-// wakeUps returns, for each node, the times of its first answers after a pause. interval is the usual time between two
-// answers.
-func wakeUps(all []Operation, interval time.Duration) map[string][]time.Duration {
-	slices.SortFunc(all, byDone)
-	wakes, last := map[string][]time.Duration{}, map[string]time.Duration{}
-	for _, op := range all {
-		if !op.IsAcknowledged {
-			continue
-		}
-		if before, hasAnswered := last[op.Node]; hasAnswered && op.Done-before >= interval+minPause {
-			wakes[op.Node] = append(wakes[op.Node], op.Done)
-		}
-		last[op.Node] = op.Done
-	}
-	return wakes
+	return old
 }
 
 // findLateWrites returns the writes that took effect after a later write that another node acknowledged. A write is
@@ -185,7 +135,7 @@ func findSharedTurns(turns []Operation) []finding {
 			first[t.Value] = t
 			continue
 		}
-		shared = append(shared, finding{t, fmt.Sprintf("Transactions on %s and %s locked the same row, and both committed turn %d.", other.Node, t.Node, t.Value)})
+		shared = append(shared, finding{t, fmt.Sprintf("Transactions on %s and %s locked the same row, and both inserted the number %d.", other.Node, t.Node, t.Value)})
 	}
 	return shared
 }

@@ -9,7 +9,6 @@ import (
 
 	"holdfast/chaos/judge"
 	"holdfast/chaos/result"
-	"holdfast/chaos/timeline"
 )
 
 type operations = []judge.Operation
@@ -38,7 +37,7 @@ func TestApplication(t *testing.T) {
 	for name, test := range map[string]struct {
 		writes, reads, turns operations
 		want                 []string // kind and node
-		late, waking         int
+		late                 int
 	}{
 		"nothing happened": {},
 		"a move": {
@@ -56,11 +55,8 @@ func TestApplication(t *testing.T) {
 		"an earlier holder lags when the floating IP returns": {
 			writes: append(takeover[:2:2], answered("db2", 1050, 3)), reads: readsOf("db1", 2000, 2000, 2), want: []string{"old-read db1"},
 		},
-		"a paused holder wakes up":            {writes: takeover, reads: readsOf("db1", 2000, 2100, 1), waking: 3},
-		"its last write has no known row":     {writes: operations{takeover[0], answered("db2", 1000, 3)}, reads: readsOf("db1", 2000, 2000, 2), waking: 1},
-		"it answers for too long":             {writes: takeover, reads: readsOf("db1", 2000, 4050, 1), waking: 41, want: []string{"old-read db1"}},
-		"a holder answers without a pause":    {writes: takeover, reads: readsOf("db1", 50, 1100, 1), want: []string{"old-read db1"}},
-		"its pause ended before the takeover": {writes: takeover, reads: readsOf("db1", 800, 1100, 1), want: []string{"old-read db1"}},
+		"a paused holder wakes up":         {writes: takeover, reads: readsOf("db1", 2000, 2100, 1), want: []string{"old-read db1"}},
+		"a holder answers without a pause": {writes: takeover, reads: readsOf("db1", 50, 1100, 1), want: []string{"old-read db1"}},
 
 		"a slow write commits on the holder": {writes: operations{abandoned("db1", 0, 2), answered("db1", 50, 1)}, late: 1},
 		"a slow write is killed":             {writes: operations{abandoned("", 0, 0), answered("db2", 1000, 1)}},
@@ -79,44 +75,19 @@ func TestApplication(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			for range 2 { // in both orders
-				counts, violations := judge.CheckApplication(judge.History{Writes: test.writes, Reads: test.reads, Turns: test.turns, Interval: 50 * ms}, 0)
+				counts, violations := judge.CheckApplication(judge.History{Writes: test.writes, Reads: test.reads, Turns: test.turns}, 0)
 				var got []string
 				for _, v := range violations {
 					got = append(got, v.Kind+" "+v.Node)
 				}
-				if !slices.Equal(got, test.want) || counts.LateWrites != test.late || counts.WakingReads != test.waking {
-					t.Errorf("got %v and %+v, want %v, %d late writes and %d waking reads", violations, counts, test.want, test.late, test.waking)
+				if !slices.Equal(got, test.want) || counts.LateWrites != test.late {
+					t.Errorf("got %v and %+v, want %v and %d late writes", violations, counts, test.want, test.late)
 				}
 				test.writes, test.reads = slices.Clone(test.writes), slices.Clone(test.reads)
 				slices.Reverse(test.writes)
 				slices.Reverse(test.reads)
 			}
 		})
-	}
-}
-
-// TestWakingNeedsExclusion: db2 takes over at 1 s, and db1 answers an old read at 3 s.
-func TestWakingNeedsExclusion(t *testing.T) {
-	for name, test := range map[string]struct {
-		from, to time.Duration // db2's view lacks db1
-		waking   int
-	}{
-		"db1 is paused as the holder":       {900, 3100, 1},
-		"the floating IP moves and returns": {},
-		"db1 is paused after a move":        {1500, 3100, 0},
-		"db1 has joined again":              {900, 2000, 0},
-	} {
-		h := judge.History{Writes: operations{answered("db1", 0, 1), answered("db2", 1000, 2)}, Reads: readsOf("db1", 3000, 3000, 1), Interval: 50 * ms}
-		for at := time.Duration(0); at < 5000; at += 50 {
-			view := timeline.NodeView{Primary: true, Members: []string{"db1", "db2", "db3"}}
-			if at >= test.from && at < test.to {
-				view.Members = view.Members[1:]
-			}
-			h.Views.AddSample("db2", at*ms, view)
-		}
-		if counts, violations := judge.CheckApplication(h, 0); counts.WakingReads != test.waking || len(violations) != 1-test.waking {
-			t.Errorf("%s: got %v and %+v, want %d waking reads", name, violations, counts, test.waking)
-		}
 	}
 }
 

@@ -31,11 +31,10 @@ func (o *observation) addApplication(ctx context.Context, f *result.Fault, rows 
 	if err := o.readEffects(ctx, rows); err != nil {
 		f.Unmeasured = append(f.Unmeasured, fmt.Sprintf("Late writes would not be detected: %v.", err))
 	}
-	history := o.application.History()
-	history.Views = o.views
-	counts, violations := judge.CheckApplication(history, injected)
+	counts, violations := judge.CheckApplication(o.application.History(), injected)
 	if counts.Writes == 0 || counts.Reads == 0 || counts.Turns == 0 {
-		f.Unmeasured = append(f.Unmeasured, "The application clients completed no write, no read or no turn, so not all of their violations would be detected.")
+		f.Unmeasured = append(f.Unmeasured, "The application clients completed no write, no read or no transaction with the lock, "+
+			"so not all of their violations would be detected.")
 	}
 	f.Application, f.Violations = &counts, append(f.Violations, violations...)
 }

@@ -76,14 +76,18 @@ type Application struct {
 	Turns  int `json:"turns"`  // that were committed
 	// LateWrites had an unknown result, and took effect after later writes on the same node. This is no violation.
 	LateWrites int `json:"late_writes"`
-	// WakingReads were old, and a paused holder answered them as it woke up. This is no violation.
+	// WakingReads are old reads of a paused holder that a stored result of 0.3 has not counted as a violation.
 	WakingReads int `json:"waking_reads"`
 }
 
 // String returns the counts for a report.
 func (a Application) String() string {
-	return fmt.Sprintf("%d writes, %d reads, %d turns with the lock; allowed: %d late writes on the same node, %d old reads of a waking node",
-		a.Writes, a.Reads, a.Turns, a.LateWrites, a.WakingReads)
+	text := fmt.Sprintf("%d writes, %d reads, %d transactions with the lock; allowed: %d late writes on the same node",
+		a.Writes, a.Reads, a.Turns, a.LateWrites)
+	if a.WakingReads > 0 {
+		text += fmt.Sprintf(", %d old reads of a waking node", a.WakingReads)
+	}
+	return text
 }
 
 // NotInjected is a repetition whose fault was not injected.

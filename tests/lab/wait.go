@@ -43,7 +43,7 @@ func Wait(ctx context.Context, state string, condition func(context.Context) (fo
 // nextPause returns the time until the next check, between 0.1 and 2 seconds. It is longer after a
 // slow check, because checks slow down a busy machine.
 func nextPause(took time.Duration) time.Duration {
-	return min(max(4*took, 100*time.Millisecond), 2*time.Second)
+	return min(max(8*took, 100*time.Millisecond), 2*time.Second)
 }
 
 // WaitFor calls condition until it returns true, like [Wait]. After limit it returns an error.
