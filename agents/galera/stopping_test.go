@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"holdfast/internal/rules/bootstrap"
 	"holdfast/ocf"
 )
 
@@ -148,6 +149,25 @@ func TestWaitingNodesJoinInTurn(t *testing.T) {
 		}
 		if joiners > len(s.members()) {
 			t.Fatalf("%d servers join at once:\n%s", joiners, s)
+		}
+	}
+	s.checkAllPromoted()
+}
+
+// The monitor of db2 runs before that of db3, but db2 needs an SST.
+func TestNodeWithDataJoinsFirst(t *testing.T) {
+	s := newSimulation(t)
+	s.crashServersAt(historyA, 10)
+	s.node("db1").crashServerAt(historyA, 11)
+	empty, behind := s.node("db2"), s.node("db3")
+	empty.grastate, empty.innodb = "", bootstrap.NoPosition()
+	empty.joinDuration, behind.joinDuration = 5*time.Minute, 5*time.Minute
+	for range 300 {
+		for _, n := range s.nodes {
+			s.runPacemakerStep(n)
+		}
+		if !empty.joinStarted.IsZero() && len(s.members()) < 2 {
+			t.Fatalf("the node that needs an SST has taken the only donor:\n%s", s)
 		}
 	}
 	s.checkAllPromoted()

@@ -82,7 +82,8 @@ type State struct {
 	Servers        string
 	ServersChanged time.Time
 
-	// EndedJoins counts the joins in a row that a donor has ended. The server does not start before NextJoin.
+	// EndedJoins counts the joins in a row that a donor has ended. The server does not start before NextJoin,
+	// which also lets a node with data join first.
 	EndedJoins string
 	NextJoin   time.Time
 

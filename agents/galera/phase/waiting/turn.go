@@ -8,6 +8,7 @@ import (
 	"holdfast/agents/galera/local"
 	"holdfast/agents/galera/local/datadir"
 	"holdfast/agents/galera/local/resource"
+	"holdfast/agents/galera/phase"
 	"holdfast/internal/rules/nodestate"
 )
 
@@ -21,6 +22,9 @@ const joinRequestInterval = 500 * time.Millisecond
 // donorQuietTime is how long a node may wait for a donor before pcs status shows it.
 const donorQuietTime = 2 * time.Minute
 
+// headStart is the time in which a node with data can take the free donor. Its monitor runs every three seconds.
+const headStart = 10 * time.Second
+
 // joinInTurn returns next, a Join, when it is the turn of this node and a donor is free; otherwise Wait.
 func joinInTurn(ctx context.Context, n *local.Node, next Next) (Next, error) {
 	s, reason, err := awaitTurn(ctx, n)
@@ -30,12 +34,27 @@ func joinInTurn(ctx context.Context, n *local.Node, next Next) (Next, error) {
 	if isFree, reason := findDonor(s, n.Saved.Age()); !isFree {
 		return Next{Reason: reason}, nil
 	}
+	hasPaused := n.Clock.Now().Sub(n.Saved.NextJoin) < n.Saved.Age()
+	if !hasPaused && mustJoinLater(s) {
+		return Next{}, n.Saved.Update(func(state *phase.State) { state.NextJoin = n.Clock.Now().Add(headStart) })
+	}
 	if next, err = admitJoin(ctx, n, next); next.Step != Join {
 		return next, err
 	}
 	n.Health.ClearReason(ctx)
 	n.Health.ShowJoining(ctx, "joining: the server starts") // at once, so that other waiting nodes see it
 	return next, nil
+}
+
+// mustJoinLater reports whether this node needs an SST, and another waiting node may not. An SST can take hours, and if a joiner
+// fails beside a single server, that server loses the majority.
+func mustJoinLater(s *resource.Status) bool {
+	waitsWithData := func(name string) bool {
+		report, _ := s.Report(name) // an invalid report has no position
+		_, isStarted := s.InstanceOn(name)
+		return isStarted && report.Position.IsKnown()
+	}
+	return !waitsWithData(s.Own.Node) && slices.ContainsFunc(s.Listed, waitsWithData)
 }
 
 // findDonor reports whether this node, which has waited for age, may use a donor now. reason is for pcs status.
