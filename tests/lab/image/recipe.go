@@ -77,7 +77,13 @@ func VirtualRecipe() Recipe {
 		Suite: node.Suite,
 		Packages: append(node.Packages, "linux-image-amd64", "initramfs-tools", "apparmor", "udev", "e2fsprogs", "ifupdown",
 			"openssh-server", "ca-certificates", "chrony", "ipmitool", "percona-toolkit"),
-		Hooks: []string{forgetHost},
+		Hooks: []string{
+			forgetHost,
+			// An emulated processor needs minutes for the drivers of all hardware, and for the profiles of programs that it lacks.
+			`echo MODULES=list >"$1/etc/initramfs-tools/conf.d/lab"; printf '%s\n' virtio_pci virtio_blk ext4 >"$1/etc/initramfs-tools/modules"
+			chroot "$1" update-initramfs -u
+			find "$1/etc/apparmor.d" -maxdepth 1 -type f ! -name 'usr.sbin.*' -delete`,
+		},
 	}
 }
 

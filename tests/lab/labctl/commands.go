@@ -38,6 +38,7 @@ type invocation struct {
 	resume      bool          // --continue
 	routed      bool          // --routed
 	delay       time.Duration // --delay
+	virtual     []string      // --vm
 	keep        bool          // --keep
 	settings    []string      // --set
 	time        bool          // --time
@@ -80,6 +81,7 @@ func usageText() string {
 	b.WriteString("\n  --keep       keep the nodes' disks; up --continue boots these nodes again, if the packages are the same\n")
 	b.WriteString("  --routed     give each node a subnet of its own; join then creates a cluster with ADDRESS=none\n")
 	b.WriteString("  --delay TIME delay each packet between two nodes, for example by 1ms\n")
+	b.WriteString("  --vm NODE    with up, make this node a virtual machine with Debian 13\n")
 	b.WriteString("  --time       print when the command took effect: at 2026-11-25T07:00:00.123456789Z\n")
 	fmt.Fprintf(&b, "  --suite NAME the nodes' Debian suite: %s (default $SUITE, or %s)\n", strings.Join(image.Suites(), " or "), image.DefaultSuite)
 	fmt.Fprintf(&b, "  --state DIR  directory for disks and logs of the lab (default %s)\n", defaultState)
@@ -135,6 +137,7 @@ func (inv *invocation) flags() *flag.FlagSet {
 	case "up":
 		f.StringVar(&inv.suite, "suite", "", "")
 		f.Func("deb", "", func(file string) error { inv.debs = append(inv.debs, file); return nil })
+		f.Func("vm", "", func(node string) error { inv.virtual = append(inv.virtual, node); return nil })
 		f.BoolVar(&inv.replace, "replace", false, "")
 		f.BoolVar(&inv.resume, "continue", false, "")
 		f.BoolVar(&inv.routed, "routed", false, "")

@@ -37,6 +37,7 @@ func check(context.Context, invocation) error {
 func up(ctx context.Context, inv invocation) error {
 	options := lab.Options{
 		State: inv.state, Suite: inv.suite, Debs: inv.debs, Replace: inv.replace, Routed: inv.routed, Delay: inv.delay, Progress: os.Stderr,
+		Virtual: inv.virtual,
 	}
 	if inv.resume {
 		options.Kept = inv.state

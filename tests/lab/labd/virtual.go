@@ -25,7 +25,7 @@ const (
 	virtualDiskFile, virtualDiskSize = "machine.img", "6G"
 	copyTimeout                      = 5 * time.Minute
 	// interfacesFile is what Debian's installer writes for a static address.
-	interfacesFile = "auto lo\niface lo inet loopback\n\nallow-hotplug ens3\niface ens3 inet static\n\taddress %s/%d\n"
+	interfacesFile = "auto lo\niface lo inet loopback\n\nallow-hotplug eth0\niface eth0 inet static\n\taddress %s/%d\n"
 	fstabFile      = "/dev/vda / ext4 errors=remount-ro 0 1\nshared " + SharedDirectory + " 9p trans=virtio,version=9p2000.L 0 0\n"
 )
 
@@ -65,9 +65,10 @@ func (n *node) qemuCommand() (*exec.Cmd, error) {
 	}
 	return exec.Command("qemu-system-x86_64", "-nodefaults", "-accel", "tcg", "-m", fmt.Sprint(n.lab.memory()>>20),
 		"-display", "none", "-serial", "stdio", "-kernel", filepath.Join(n.root, "vmlinuz"), "-initrd", filepath.Join(n.root, "initrd.img"),
-		"-append", "root=/dev/vda ro console=ttyS0 quiet mitigations=off",
+		// With random addresses, QEMU translates the code of each library again for each process.
+		"-append", "root=/dev/vda ro console=ttyS0 net.ifnames=0 mitigations=off norandmaps loglevel=4",
 		"-netdev", "tap,id=lab,script=no,downscript=no,ifname="+PortName(n.config.Name),
-		"-device", fmt.Sprintf("virtio-net,netdev=lab,addr=3,romfile=,mac=52:54:00:00:00:%02x", address.As4()[3]),
+		"-device", fmt.Sprintf("virtio-net,netdev=lab,romfile=,mac=52:54:00:00:00:%02x", address.As4()[3]),
 		"-drive", "if=virtio,format=raw,cache=writeback,file="+filepath.Join(n.disk.mountPoint, virtualDiskFile),
 		"-virtfs", "local,mount_tag=shared,security_model=passthrough,path="+sharedSource, "-device", "virtio-rng"), nil
 }
