@@ -44,7 +44,10 @@ func (f *fixture) outrunNode(t *testing.T) (slow string) {
 	holder, others := f.holder(t)
 	slow = others[1]
 	f.waitFitness(t, others[0], "", "usable recovered")
-	f.runSQL(t, slow, `CREATE OR REPLACE TABLE app.slow (id INT PRIMARY KEY); SET GLOBAL wsrep_slave_threads=1; SET wsrep_on=0, sql_log_bin=0;
+	// If the slow node created the table, it would count as the origin, and the repair would give its column to the other nodes.
+	f.runSQL(t, holder, "CREATE OR REPLACE TABLE app.slow (id INT PRIMARY KEY)")
+	f.runSQL(t, slow, `SET STATEMENT wsrep_sync_wait=1 FOR SELECT * FROM app.slow;
+		SET GLOBAL wsrep_slave_threads=1; SET wsrep_on=0, sql_log_bin=0;
 		ALTER TABLE app.slow ADD h TEXT AS (IF(id < 1100, CONCAT(`+strings.Repeat(slowValue+",", 5)+`''), '')) PERSISTENT`)
 	f.run(t, holder, "sh", "-ec", `seq 1000 2999 | sed 's/.*/INSERT INTO app.slow (id) VALUES (&);/' | mariadb`)
 	return slow
@@ -59,7 +62,8 @@ func (f *fixture) checkCaughtUp(t *testing.T, slow string) {
 	if got := f.runSQL(t, slow, "SET wsrep_sync_wait=1; SELECT COUNT(*), @@wsrep_provider_options LIKE '%gcs.fc_limit = 256;%' FROM app.slow"); got != "2000\t1" {
 		t.Errorf("%s has %q as its rows and as whether it has its limit back, want 2000 and 1", slow, got)
 	}
-	f.runSQL(t, slow, "SET GLOBAL wsrep_slave_threads=4; DROP TABLE app.slow")
+	f.runSQL(t, slow, "SET GLOBAL wsrep_slave_threads=4")
+	f.runOnHolder(t, "DROP TABLE app.slow")
 }
 
 func testSlowNode(t *testing.T, f *fixture) {
@@ -91,6 +95,7 @@ func testClusterStalls(t *testing.T, f *fixture) {
 		f.createSlowAlter(t, 350):                 "for a schema change",
 		"DELETE FROM app.keyless ORDER BY a DESC": "for a large transaction",
 	} {
+		f.runSQL(t, others[0], "SET wsrep_sync_wait=1; SELECT COUNT(*) FROM app.keyless") // the session does not wait for the rows
 		f.startSession(t, others[0], statement)
 		f.waitStatusText(t, reason)
 		f.waitService(t, holder, "after the stall")
@@ -106,7 +111,7 @@ func testClusterStalls(t *testing.T, f *fixture) {
 func testStandbyDuringAlter(t *testing.T, f *fixture) {
 	holder, others := f.holder(t)
 	node, rest := others[0], []string{holder, others[1]}
-	f.startSession(t, holder, f.createSlowAlter(t, 700))
+	f.startSession(t, holder, f.createSlowAlter(t, 900)) // it must outlast the move, which waits 8 s for the comparison after DDL
 	f.waitFitness(t, holder, "usable schema-change")
 	pid := f.serverPID(t, node)
 	f.run(t, holder, "crm_standby", "--node", node, "--update", "on")
