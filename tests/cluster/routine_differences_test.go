@@ -120,13 +120,17 @@ func testDifferences(t *testing.T, f *fixture) {
 	}
 
 	// MariaDB deadlocks. The client of the case shows that the cluster recovers by itself, and loses nothing.
+	f.setServerParameter(t, "restart_after=60") // the floating IP still moves first, after about 30 s
 	f.runDifference(t, holder, `LOCK TABLES t WRITE;
 \! $SAME 'ALTER TABLE t ADD x INT' >/dev/null 2>&1 &
 \! until $OTHER 'SELECT x FROM t' >/dev/null 2>&1; do sleep 0.1; done
 INSERT INTO t (id) VALUES (1);`, cluster, "--host="+lab.FloatingIP, "--host="+other)
 	f.waitService(t, others[0], "after DDL on a locked table")
-	f.timeout *= 2 // RESTART_AFTER
+	f.timeout *= 2 // for the restart of the deadlocked server, and its state transfer
 	defer func() { f.timeout /= 2 }()
+	f.waitSQL(t, holder, "SELECT COUNT(x) FROM app.t", "0")
+	f.waitHealthy(t, others[0])
+	f.setServerParameter(t, "restart_after=300") // status warns of a value that differs from the settings
 	f.waitVerdicts(t, others[0], "ok", "would survive")
 	checkMatches(t, f.checkEqualDumps(t, "app"), "`x` int")
 	f.runSQL(t, "db1", "DROP DATABASE app; DROP USER app, reader; "+createItems) // for the next cases
