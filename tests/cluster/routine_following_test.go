@@ -108,8 +108,8 @@ func testFollowing(t *testing.T, f *fixture) {
 	}
 	holder, others = f.holder(t)
 	f.powerOff(t, holder)
+	f.waitLost(t, others[0], holder) // first, because fencing boots the node again
 	f.waitFollowing(t, others[0], func(s followStatus) bool { return s.Node != holder })
-	f.waitLost(t, others[0], holder)
 	f.powerOn(t, holder)
 	f.waitHealthy(t, others[0])
 	f.waitSynced(t)
