@@ -282,7 +282,7 @@ func testFirewall(t *testing.T, f *fixture) {
 	f.undoAllChanges(t)
 }
 
-// testHandbook runs the commands of the handbook in their order, except the installation. After each
+// testHandbook runs the commands of the handbook in their order, except the examples. After each
 // block of commands, a client must be able to write. The test also checks the effects of some
 // commands. The last block stops and starts the whole cluster.
 func testHandbook(t *testing.T, f *fixture) {
@@ -300,10 +300,13 @@ func testHandbook(t *testing.T, f *fixture) {
 			}
 		},
 	}
+	for command := range effects {
+		findCommands(t, "handbook.md", command) // otherwise its effect would not be checked
+	}
 	for _, b := range readGuide(t, "handbook.md") {
 		node := b.where
 		switch {
-		case node == "example": // the installation, which testInterruptedSetup runs
+		case node == "example": // these commands need other machines, settings or tables
 			continue
 		case !slices.Contains(lab.NodeNames(), node):
 			_, others := f.holder(t)
@@ -326,7 +329,6 @@ func testHandbook(t *testing.T, f *fixture) {
 		t.Errorf("root can no longer log in through the socket: %s", login)
 	}
 	f.checkNoFailedActions(t)
-	f.runSQL(t, "db1", "DROP DATABASE shop")
 	if err := f.runOnAllNodes(t.Context(), "rm", "-rf", "/var/backups/mariadb"); err != nil {
 		t.Fatal(err)
 	}
