@@ -111,6 +111,7 @@ func (f *fixture) checkDatabaseFindings(t *testing.T, node string) {
 		`the option back_log is "71" on ` + node, `the setting ADDRESS_MONITOR is "1" on `, "the cluster differs from the settings in vip",
 	}
 	before := f.runCheck(t.Context(), node)
+	f.mayDiffer.Store(true) // the comparison after the DDL finds the table that only this node has
 	f.runSQL(t, node, `CREATE DATABASE findings; CREATE TABLE findings.keyless (n INT); CREATE TABLE findings.keyed (n INT NOT NULL UNIQUE);
 		CREATE EVENT findings.unwanted ON SCHEDULE EVERY 1 DAY DO DO 1; ALTER EVENT findings.unwanted DISABLE;
 		CREATE EVENT findings.never ON SCHEDULE EVERY 1 DAY DO DO 1; SET wsrep_on=OFF, sql_log_bin=0; CREATE TABLE findings.local (n INT PRIMARY KEY) ENGINE=MyISAM`)
@@ -256,4 +257,5 @@ func testOldAndNewProgram(t *testing.T, f *fixture) {
 	for _, node := range lab.NodeNames() {
 		f.checkPackagesUpgraded(t, node)
 	}
+	f.undoAllChanges(t)
 }
