@@ -158,14 +158,10 @@ func testHoldfastUpgrade(t *testing.T, f *fixture) {
 		}
 	}
 	checkUpgrade("after holdfast-cluster upgrade", func(_ string, others []string) {
-		node, startID := others[0], f.serverStartIDs(t)[others[0]]
+		node := others[0]
 		f.run(t, node, "touch", "/run/reboot-required")
 		f.checkError(t, node, node+" must be rebooted", "holdfast-cluster", "upgrade")
-		f.run(t, node, "systemctl", "reboot", "--no-block")
-		f.waitRebooted(t, node, startID)
-		if _, err := f.WaitBooted(t.Context(), node); err != nil {
-			t.Fatal(err)
-		}
+		f.rebootNode(t, node)
 		f.runWithTimeout(t, 2*defaultTimeout, node, "holdfast-cluster", "upgrade") // until then, the others refuse
 		if err := f.runOnAllNodes(t.Context(), "holdfast-cluster", "upgrade"); err != nil {
 			t.Fatal(err)
