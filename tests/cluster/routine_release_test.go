@@ -255,6 +255,8 @@ func (f *fixture) upgradeAllNodes(t *testing.T, nodes []string) {
 	f.checkError(t, nodes[2], "it must be the last node", "sh", "-c", releaseUpgrade+" --yes")
 	f.checkError(t, nodes[0], "to upgrade "+nodes[0]+", add --yes", "sh", "-c", releaseUpgrade)
 	for _, node := range nodes {
+		// The timers are disabled, and the upgrade refuses an archive of the binary logs that is older than 30 minutes.
+		f.runBackupCommand(t, node, "logs")
 		f.upgradeNode(t, node, "--yes")
 		f.checkIST(t, node)
 	}
