@@ -152,7 +152,7 @@ func testSetupAgain(t *testing.T, f *fixture) {
 	checkElement("with RESTART_AFTER", "//primitive[@id='galera']//nvpair[@name='restart_after']", `value="900"`)
 
 	for _, reads := range []struct{ setting, syncWait string }{{"FRESH_READS=no", "0"}, {"FRESH_READS=yes", "7"}} {
-		edit("/^FRESH_READS=/d; $a " + reads.setting)
+		edit("$a " + reads.setting + "\n/^FRESH_READS=/d") // after d, sed would not append to the last line
 		runSetup("with "+reads.setting, "600s")
 		f.waitSyncWait(t, reads.syncWait)
 	}
