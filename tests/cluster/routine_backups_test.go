@@ -31,9 +31,10 @@ func backupCases() []routineCase {
 	}
 }
 
-// countUserTables also counts the tables that earlier cases have left.
+// countUserTables counts the tables whose rows a proof compares, also those that earlier cases have left.
 const countUserTables = "SELECT COUNT(*) FROM information_schema.TABLES " +
-	"WHERE TABLE_SCHEMA NOT IN ('mysql', 'sys', 'information_schema', 'performance_schema')"
+	"WHERE TABLE_SCHEMA NOT IN ('mysql', 'sys', 'information_schema', 'performance_schema') " +
+	"AND ENGINE = 'InnoDB' AND TABLE_TYPE <> 'SEQUENCE'"
 
 // testBackupUnderLoad compares the slowest write during a full and an incremental backup with the
 // slowest one of a minute without a backup. No write may fail. The database has 200 MB.
@@ -105,6 +106,7 @@ func (f *fixture) findTransaction(t *testing.T, node, text string) string {
 func testDroppedTable(t *testing.T, f *fixture) {
 	node := f.prepareBackups(t)
 	f.fillOrders(t)
+	f.runSQL(t, node, "SET wsrep_sync_wait=1; SELECT COUNT(*) FROM shop.orders") // waits until the node has all rows
 	at := f.runSQL(t, node, "SELECT DATE_FORMAT(MIN(at) + INTERVAL 4 SECOND, '%Y-%m-%d %H:%i:%s') FROM shop.orders")
 	before := f.runSQL(t, node, "SELECT COUNT(*) FROM shop.orders WHERE at < '"+at+"'")
 	// A write of only this node has another GTID domain.
@@ -192,11 +194,14 @@ func testFailedBackups(t *testing.T, f *fixture) {
 	f.checkFailedBackup(t, node, run+" --settings /root/small.conf", "/srv/small/work/holdfast-backup.work."+node+" has")
 	f.checkFailedBackup(t, node, run+" --settings /root/unreachable.conf", "sftp:backup@127.0.0.1:/srv/store is not available")
 
-	// Another program fills the disk during the copy, except for 4 MB.
-	f.run(t, node, "mount", "-o", "remount,size=1G", "/srv/small")
+	// Another program fills the disk during the copy, except for 4 MB. A tmpfs uses the memory of the node,
+	// so it is only a little larger than a backup.
+	f.run(t, node, "sh", "-ec", `data=$(du -sm --apparent-size --exclude='galera.cache*' /var/lib/mysql/ | cut -f 1)
+		mount -o remount,size=$((data * 11 / 10 + 200))M /srv/small`)
 	f.checkFailedBackup(t, node, run+` --settings /root/small.conf &
 		until pkill --signal STOP --exact mariadb-backup; do sleep 0.02; done
 		fallocate --length=$(($(df --output=avail /srv/small | tail -n 1) - 4096))K /srv/small/other; wait $!`, "/srv/small/work/holdfast-backup.work."+node+" has")
+	f.run(t, node, "rm", "/srv/small/other")
 
 	// The store has room for the lock of restic, but not for the data.
 	f.run(t, node, "sh", "-ec", `mount -o remount,size=$(($(df --output=used "$0" | tail -n 1) + 16))k "$0"`, backupStore)
@@ -231,8 +236,9 @@ func testRetention(t *testing.T, f *fixture) {
 	f.installBackup(t, node)
 	f.createStore(t, node)
 	const restic = "/usr/local/bin/restic"
-	f.changeNode(t, node, "printf 'KEEP_CHAINS=2\\nBINARY_LOGS=no\\n' >>"+backupSettings+"; cat >"+restic+" <<'END'\n"+resticInThePast+"\nEND\nchmod +x "+restic,
-		"rm "+restic+"; dpkg --purge holdfast-backup")
+	const settings = "KEEP_CHAINS=2 BINARY_LOGS=no REPLAY_EVERY=0" // the times in the binary logs do not fit those of the snapshots
+	f.changeNode(t, node, "printf '%s\\n' "+settings+" >>"+backupSettings+"; cat >"+restic+" <<'END'\n"+resticInThePast+"\nEND\n"+
+		"chmod +x "+restic, "rm "+restic+"; dpkg --purge holdfast-backup")
 	var made []string
 	for _, days := range []int{365, 200, 100} {
 		f.checkExit(t, node, 1, fmt.Sprint("DAYS=", days, " holdfast-backup run --here --now --full"), "is proven", "PROBLEM: .* is too old")
@@ -300,6 +306,8 @@ func testRestoredNode(t *testing.T, f *fixture) {
 		f.checkIST(t, node)
 		f.checkOldData(t, node)
 	}
-	f.run(t, node, "sh", "-ec", "rm -r /var/lib/mysql/.holdfast-backup.sst/* /var/lib/mysql-binlog.restored-*")
 	f.undoAllChanges(t)
+	// The server has read the option file of the purged package, so holdfast-cluster would ask for a restart in later cases.
+	// Without that file, the server would show the directory of the old data as a database.
+	backupNode{fixture: f, node: node}.restartServer(t, "rm -r /var/lib/mysql/.holdfast-backup.sst /var/lib/mysql-binlog.restored-*")
 }
