@@ -35,7 +35,6 @@ func testBackupGaps(t *testing.T, f *fixture) {
 	t.Run("healthy holes", b.testHealthyHoles)
 	t.Run("unlogged statement", b.testUnloggedStatement)
 	t.Run("logs off", func(t *testing.T) {
-		// The server skips an option file that it cannot read.
 		b.testUnsuitableLogs(t, "off", turnOffLogs, turnOnLogs, "no binary logs")
 	})
 	t.Run("logs filtered", func(t *testing.T) {
@@ -45,7 +44,9 @@ func testBackupGaps(t *testing.T, f *fixture) {
 	t.Run("different numbers", b.testDifferentNumbers)
 	// This is last, because the later backups need the key file, which only one node has.
 	t.Run("logs encrypted", func(t *testing.T) {
-		b.testUnsuitableLogs(t, "encrypted", createKeyFile+"\n"+writeOptions(keyOptions+"\nencrypt_binlog=ON"), writeOptions(keyOptions), "encrypt_binlog")
+		// With the key file, holdfast-backup would decrypt the logs. The server reads that file only when it starts.
+		damage, repair := writeOptions(keyOptions+"\nencrypt_binlog=ON"), writeOptions(keyOptions)
+		b.testUnsuitableLogs(t, "encrypted", createKeyFile+"\n"+damage, createKeyFile+"\n"+repair, "encrypt_binlog", "rm "+keyFile)
 	})
 }
 
@@ -92,8 +93,8 @@ func (b backupNode) checkGap(t *testing.T, table, options, safe string) {
 }
 
 // testUnsuitableLogs runs the server for a while with options under which its logs lack the row 3. damage and
-// repair are shell scripts, and cause matches the alarm.
-func (b backupNode) testUnsuitableLogs(t *testing.T, table, damage, repair, cause string) {
+// repair are shell scripts, and cause matches the alarm. The scripts afterStart run when the damaged server has started.
+func (b backupNode) testUnsuitableLogs(t *testing.T, table, damage, repair, cause string, afterStart ...string) {
 	first := "--backup " + b.beginTable(t, table)
 	insert := func(row string) { b.write(t, b.peers[0], "INSERT INTO shop."+table+" VALUES ("+row+")") }
 	insert("2")
@@ -101,6 +102,9 @@ func (b backupNode) testUnsuitableLogs(t *testing.T, table, damage, repair, caus
 	func() {
 		b.restartServer(t, damage)
 		defer b.restartServer(t, repair)
+		for _, script := range afterStart {
+			b.run(t, b.node, "sh", "-ec", script)
+		}
 		insert("3")
 		b.fail(t, "logs", cause)
 		b.checkAlarm(t, b.node+".*"+cause)
@@ -119,6 +123,7 @@ func (b backupNode) testUnsuitableLogs(t *testing.T, table, damage, repair, caus
 // testOutvotedNode lets the node commit a write that the other nodes cannot apply, and archives its log before
 // they vote. Afterwards, the GTID of this write belongs to another one.
 func (b backupNode) testOutvotedNode(t *testing.T) {
+	b.mayDiffer.Store(true)
 	first := "--backup " + b.beginTable(t, "voted")
 	b.write(t, b.node, "INSERT INTO shop.voted VALUES (2)")
 	b.archiveAllLogs(t)
