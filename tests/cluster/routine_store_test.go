@@ -40,4 +40,5 @@ func testUnreachableStore(t *testing.T, f *fixture) {
 		out, err := f.Exec(ctx, node, "cibadmin", "--query", "--scope", "crm_config")
 		return out, err == nil && !strings.Contains(out, `id="holdfast-backup"`)
 	})
+	f.undoChanges(t, node)
 }
