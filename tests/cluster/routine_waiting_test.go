@@ -246,11 +246,6 @@ func testWaitingReaders(t *testing.T, f *fixture) {
 		f.waitSuccessor(t, reader)
 		home := f.readHostname(t, address)
 		clients[home], readers[home] = f.newSilentClients(t, address), reader
-		f.powerOn(t, victim)
-		f.waitAddress(t, victim, readers[victim], "started")
-		f.waitCalm(t, readers[victim])
-		f.setReaders(t)
-		f.undoAllChanges(t)
 	}
 	for _, c := range clients {
 		c.start(t, 20)
@@ -262,6 +257,11 @@ func testWaitingReaders(t *testing.T, f *fixture) {
 			t.Errorf("%d of the 20 clients of %s are still connected", n, node)
 		}
 	}
+	f.powerOn(t, victim)
+	f.waitAddress(t, victim, readers[victim], "started")
+	f.waitCalm(t, readers[victim])
+	f.setReaders(t)
+	f.undoAllChanges(t)
 }
 
 func testWaitingIPv6(t *testing.T, f *fixture) {
