@@ -20,9 +20,11 @@ func testLongStateTransfer(t *testing.T, f *fixture) {
 	if s, err := f.readStatus(t.Context(), "db1"); err != nil || slices.Contains(s.Promoted(), "db3") {
 		t.Errorf("db3 is promoted, but it is still joining: %v %v", s, err)
 	}
-	if out := f.run(t, "db1", "pcs", "status", "--full"); !strings.Contains(out, "joining since ") || !strings.Contains(out, " MB received") {
-		t.Errorf("pcs status --full does not show the join:\n%s", out)
-	}
+	// The first state can be from before the transfer, and then has no size.
+	waitUntil(t, f.timeout, "pcs status --full to show the join", func(ctx context.Context) (string, bool) {
+		out, _ := f.Exec(ctx, "db1", "pcs", "status", "--full")
+		return out, strings.Contains(out, "joining since ") && strings.Contains(out, " MB received")
+	})
 	f.moveFloatingIP(t) // this fails if Pacemaker waits for the SST
 	before := f.serverPID(t, "db3")
 	f.continueSST(t)

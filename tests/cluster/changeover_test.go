@@ -15,8 +15,7 @@ import (
 )
 
 // testAdministration replaces the heartbeat agents of a cluster by the agents of this project. Then
-// it starts the cluster without grastate.dat on any node, as the test
-// ClusterBootWithoutGrastateOnDisk of ra-tester does. Finally, it runs the essential routine cases.
+// it runs the essential routine cases.
 func testAdministration(t *testing.T) {
 	runSteps(t, []step{
 		{"change over from the heartbeat agents", testChangeOver},

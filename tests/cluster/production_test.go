@@ -89,6 +89,9 @@ func testProduction(t *testing.T) {
 
 // testRestoreIntoNewCluster follows the guide of the backups. The backup that setup makes must not be in the way.
 func (f *fixture) testRestoreIntoNewCluster(t *testing.T) {
+	// A run of a timer would make the archiving or the restore refuse.
+	f.runOnEachNode(t, `systemctl stop holdfast-backup.timer holdfast-backup-logs.timer
+		while systemctl show -P ActiveState holdfast-backup.service holdfast-backup-logs.service | grep -q activating; do sleep 0.2; done`)
 	lost := f.provenBackups(t, "db1")[0]
 	f.runBackupCommand(t, "db1", "logs")
 	f.run(t, "db1", "pcs", "cluster", "stop", "--all")

@@ -59,6 +59,7 @@ func testClientTLS(t *testing.T, f *fixture) {
 	servers := f.serverStartIDs(t)
 	f.changeNode(t, "db1", findCommands(t, "certificates.md", "holdfast-cluster authority"), "rm -f "+authority)
 	f.changeNode(t, "db1", `mariadb -e "CREATE OR REPLACE USER verifier IDENTIFIED BY 'verifier'"`, `mariadb -e "DROP USER IF EXISTS verifier"`)
+	f.checkEverywhere(t, "SELECT COUNT(*) FROM mysql.user WHERE user = 'verifier'", "1") // a login does not wait for the replication
 	f.checkVerifiedTLS(t, authority, lab.FloatingIP)
 	for _, node := range lab.Nodes() {
 		f.checkVerifiedTLS(t, authority, node.Address)
@@ -159,7 +160,7 @@ func testEncryptionByHand(t *testing.T, f *fixture) {
 	f.run(t, "db1", "pcs", "resource", "enable", "galera-clone")
 	f.waitHealthy(t, "db1")
 	f.waitSynced(t)
-	f.runSQL(t, "db1", "CREATE OR REPLACE USER verifier IDENTIFIED BY 'verifier'")
+	f.runOnHolder(t, "CREATE OR REPLACE USER verifier IDENTIFIED BY 'verifier'")
 	f.checkVerifiedTLS(t, certificate, lab.FloatingIP)
 	f.checkJoin(t, "db3", startOtherServer, "", false)
 

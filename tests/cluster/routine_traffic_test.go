@@ -133,10 +133,10 @@ func testEncryptedTraffic(t *testing.T, f *fixture) {
 	}
 	f.putInStandby(t, "db3")
 	f.checkJoinNeedsCertificate(t, "db3")
+	f.undoAllChanges(t) // before the start, or db3 would keep rsync, and the next case would find a pending restart
 	f.run(t, "db1", "pcs", "node", "unstandby", "db3")
 	f.waitHealthy(t, "db1")
 	f.waitSynced(t)
-	f.undoAllChanges(t)
 }
 
 // checkPlainTraffic checks the captures themselves: in a cluster without encryption, each must contain a row.

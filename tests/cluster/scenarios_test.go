@@ -179,7 +179,7 @@ func testNodeBehindClosedPort(t *testing.T, f *fixture) {
 	f.undoChanges(t, joiner)
 	f.waitHealthy(t, holder)
 	f.waitSynced(t)
-	f.checkNoFailedActions(t)
+	f.waitNoFailedActions(t, "db1", beforeFailureTimeout) // the message was one, which the agent must delete
 }
 
 // testKilledJoiner kills a server during its SST. The joiner must start a new SST, the donor must
