@@ -80,7 +80,7 @@ test-all: deb ## run all tests, for hours, or only some: ONLY="name ...", CLUSTE
 	$(if $(TARGETS),$(MAKE) --no-print-directory --keep-going TARGETS= $(TARGETS),ONLY="$(ONLY)" TIER=long CLUSTERS=$(CLUSTERS) $(suite) -timeout 24h)
 
 .PHONY: test-vm
-test-vm: deb ## crash the kernel and cut the power of virtual machines with Debian 13; VMS=db1 leaves the other nodes containers
+test-vm: deb ## crash the kernel and cut the power of a virtual machine with Debian 13; VMS="db1 db2 db3" for three
 	@packaging/preflight vm
 	SUITE=trixie VMS="$(VMS)" ONLY=virtual-machines $(suite) -run '^TestSuite$$' -timeout 4h
 

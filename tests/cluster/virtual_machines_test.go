@@ -24,14 +24,14 @@ var emulatedSettings = map[string]string{"TOLERATED_PAUSE": "30", "SUSPECT_TIMEO
 type virtualCluster struct{ newUser }
 
 // testVirtualMachines runs the faults that need a kernel and a disk of the node's own. The variable VMS has the nodes that are
-// virtual machines; the others are containers.
+// virtual machines; the others are containers. The default is one node, because each keeps a core busy.
 func testVirtualMachines(t *testing.T) {
 	for name, value := range emulatedSettings {
 		t.Setenv(name, cmp.Or(os.Getenv(name), value))
 	}
 	c := virtualCluster{newUser{fixture: newFixture(t), guide: readGuideBlocks(t, firstGuide, firstBlocks)}}
 	c.options.State, c.options.Debs, c.options.Suite = labDirectory(t), nil, "trixie"
-	c.options.Virtual = strings.Fields(cmp.Or(os.Getenv("VMS"), "db1 db2 db3"))
+	c.options.Virtual = strings.Fields(cmp.Or(os.Getenv("VMS"), "db3"))
 	c.timeout = 5 * defaultTimeout
 	must(t, c.startNodes(t.Context()))
 	c.endWithTest(t)

@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	bootTimeout    = 5 * time.Minute // for an emulated machine
+	bootTimeout    = 10 * time.Minute // for an emulated machine
 	installTimeout = 5 * time.Minute
 )
 
@@ -55,7 +55,7 @@ func WaitFor(
 	return Wait(ctx, state, condition)
 }
 
-// WaitBooted waits until a node has finished booting, at most five minutes. It returns the systemd
+// WaitBooted waits until a node has finished booting, at most ten minutes. It returns the systemd
 // units that failed. They are no error, because a new Debian machine may have some.
 func (l *Lab) WaitBooted(ctx context.Context, node string) (failed []string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, bootTimeout)

@@ -42,14 +42,12 @@ func (n *Node) RecordLostVote(ctx context.Context, st mariadb.Status) bool {
 	}
 	unfit := fitness.Verdict{
 		Level: fitness.Unfit, Cause: fitness.Inconsistent, Since: n.Clock.Now(),
-		Reason: n.describeLostVote(), MovesWriters: true, MovesReaders: true,
+		Reason: "outvoted by the other nodes", MovesWriters: true, MovesReaders: true,
 	}
 	n.Health.Show(ctx, unfit) // the clients move before the cause is known
 	n.BlameAppliers(ctx)
-	if reason := n.describeLostVote(); reason != unfit.Reason {
-		unfit.Reason = reason
-		n.Health.Show(ctx, unfit)
-	}
+	unfit.Reason = n.describeLostVote()
+	n.Health.Show(ctx, unfit)
 	if err == nil {
 		err = n.RecordInconsistent(ctx, records)
 	}

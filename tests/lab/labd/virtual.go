@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"time"
 
@@ -64,9 +65,10 @@ func (n *node) qemuCommand() (*exec.Cmd, error) {
 		return nil, fmt.Errorf("read the address of %s: %w", n.config.Name, err)
 	}
 	return exec.Command("qemu-system-x86_64", "-nodefaults", "-accel", "tcg", "-m", fmt.Sprint(n.lab.memory()>>20),
+		"-smp", fmt.Sprint(min(2, max(1, runtime.NumCPU()/len(n.lab.Virtual)))),
 		"-display", "none", "-serial", "stdio", "-kernel", filepath.Join(n.root, "vmlinuz"), "-initrd", filepath.Join(n.root, "initrd.img"),
 		// With random addresses, QEMU translates the code of each library again for each process.
-		"-append", "root=/dev/vda ro console=ttyS0 net.ifnames=0 mitigations=off norandmaps loglevel=4",
+		"-append", "root=/dev/vda ro console=ttyS0 net.ifnames=0 mitigations=off norandmaps cryptomgr.notests loglevel=4",
 		"-netdev", "tap,id=lab,script=no,downscript=no,ifname="+PortName(n.config.Name),
 		"-device", fmt.Sprintf("virtio-net,netdev=lab,romfile=,mac=52:54:00:00:00:%02x", address.As4()[3]),
 		"-drive", "if=virtio,format=raw,cache=writeback,file="+filepath.Join(n.disk.mountPoint, virtualDiskFile),
