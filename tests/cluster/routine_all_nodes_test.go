@@ -247,6 +247,9 @@ func testOldAndNewProgram(t *testing.T, f *fixture) {
 	holder, others := f.holder(t)
 	old := others[0]
 	f.offerOwnPackage(t) // first, so that all nodes get the same version
+	for _, node := range lab.NodeNames() { // a cluster in an upgrade still has the settings of that release
+		f.editSettings(t, node, "/^SINGLE_WRITER=/d; /^WRITER_PORT=/d; s/^BACKUP_STORE=none/BACKUP_STORE=/")
+	}
 	if err := f.CopyToNode(t.Context(), old, buildOldPackages(t, "holdfast-cluster")[0], "/var/tmp/old.deb"); err != nil {
 		t.Fatal(err)
 	}
