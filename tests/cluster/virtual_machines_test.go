@@ -18,7 +18,7 @@ import (
 )
 
 // emulatedSettings are the timeouts of a cluster whose processors are emulated.
-var emulatedSettings = map[string]string{"TOLERATED_PAUSE": "30", "SUSPECT_TIMEOUT": "10000", "TOKEN": "10000", "CONSENSUS": "30000"}
+var emulatedSettings = map[string]string{"TOLERATED_PAUSE": "30", "SUSPECT_TIMEOUT": "15000", "TOKEN": "15000", "CONSENSUS": "30000"}
 
 // virtualCluster is a cluster that a new user has set up on virtual machines.
 type virtualCluster struct{ newUser }

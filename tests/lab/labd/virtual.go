@@ -8,7 +8,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"runtime"
 	"slices"
 	"time"
 
@@ -27,7 +26,11 @@ const (
 	copyTimeout                      = 5 * time.Minute
 	// interfacesFile is what Debian's installer writes for a static address.
 	interfacesFile = "auto lo\niface lo inet loopback\n\nallow-hotplug eth0\niface eth0 inet static\n\taddress %s/%d\n"
-	fstabFile      = "/dev/vda / ext4 errors=remount-ro 0 1\nshared " + SharedDirectory + " 9p trans=virtio,version=9p2000.L 0 0\n"
+	// clockUnit takes the place of NTP, because the clock of a busy guest falls behind.
+	clockUnit = `[Service]
+ExecStart=sh -c 'while sleep 3; do date --set=@$$(cat /sys/class/rtc/rtc0/since_epoch) >/dev/null; done'
+`
+	fstabFile = "/dev/vda / ext4 errors=remount-ro 0 1\nshared " + SharedDirectory + " 9p trans=virtio,version=9p2000.L 0 0\n"
 )
 
 func (n *node) isVirtual() bool { return slices.Contains(n.lab.Virtual, n.config.Name) }
@@ -44,9 +47,10 @@ func (n *node) makeVirtualDisk(ctx context.Context) error {
 	}
 	errs := []error{os.Mkdir(filepath.Join(n.root, SharedDirectory), 0o755), os.MkdirAll(filepath.Join(n.root, "root/.ssh"), 0o700)}
 	for name, content := range map[string]string{
-		"root/.ssh/authorized_keys": string(public),
-		"etc/network/interfaces":    fmt.Sprintf(interfacesFile, n.config.Address, n.lab.Switch.Prefix),
-		"etc/fstab":                 fstabFile,
+		"root/.ssh/authorized_keys":            string(public),
+		"etc/network/interfaces":               fmt.Sprintf(interfacesFile, n.config.Address, n.lab.Switch.Prefix),
+		"etc/systemd/system/lab-clock.service": clockUnit,
+		"etc/fstab":                            fstabFile,
 		// With PAM, each command would start a systemd for root.
 		"etc/ssh/sshd_config.d/lab.conf": "UsePAM no\n",
 	} {
@@ -65,10 +69,13 @@ func (n *node) qemuCommand() (*exec.Cmd, error) {
 		return nil, fmt.Errorf("read the address of %s: %w", n.config.Name, err)
 	}
 	return exec.Command("qemu-system-x86_64", "-nodefaults", "-accel", "tcg", "-m", fmt.Sprint(n.lab.memory()>>20),
-		"-smp", fmt.Sprint(min(2, max(1, runtime.NumCPU()/len(n.lab.Virtual)))),
+		// An emulated processor cannot do the periodic work of a node in real time. So the clock of a busy guest counts
+		// instructions, of 4 ns each.
+		"-icount", "shift=2",
 		"-display", "none", "-serial", "stdio", "-kernel", filepath.Join(n.root, "vmlinuz"), "-initrd", filepath.Join(n.root, "initrd.img"),
 		// With random addresses, QEMU translates the code of each library again for each process.
-		"-append", "root=/dev/vda ro console=ttyS0 net.ifnames=0 mitigations=off norandmaps cryptomgr.notests loglevel=4",
+		"-append", "root=/dev/vda ro console=ttyS0 loglevel=4 net.ifnames=0 systemd.wants=lab-clock.service "+
+			"mitigations=off norandmaps cryptomgr.notests",
 		"-netdev", "tap,id=lab,script=no,downscript=no,ifname="+PortName(n.config.Name),
 		"-device", fmt.Sprintf("virtio-net,netdev=lab,romfile=,mac=52:54:00:00:00:%02x", address.As4()[3]),
 		"-drive", "if=virtio,format=raw,cache=writeback,file="+filepath.Join(n.disk.mountPoint, virtualDiskFile),
