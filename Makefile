@@ -70,7 +70,7 @@ suite = FAULTS="$(FAULTS)" DURATION=$(DURATION) SEED=$(SEED) PUBLISH=$(PUBLISH) 
   exec $(with-parent) tests/failures-last $(with-parent) go test -exec '$(with-parent)' -tags lab -count=1 -v ./tests/cluster
 
 .PHONY: test
-test: ## run the linters, the unit tests and the main lab tests, in about 30 minutes; SUITE=trixie for Debian 13
+test: ## run the linters, the unit tests and the main lab tests, in about 20 minutes; SUITE=trixie for Debian 13
 	@packaging/preflight test
 	ONLY= TIER=quick CLUSTERS=$(CLUSTERS) $(suite) -timeout 80m
 

@@ -53,7 +53,7 @@ func TestIsMissed(t *testing.T) {
 		"--status joiner --primary yes --index -1 --members a/db1/x,b/db2/x": true,
 		"--status synced --primary yes --index 1 --members a/db1/x,b/db2/x":  false,
 		"--status disconnecting --primary no --index -1":                     false,
-		"--primary yes --index":                                              false,
+		"--primary yes --index": false,
 	} {
 		if got := isMissed(strings.Fields(args)); got != want {
 			t.Errorf("isMissed(%s) = %v", args, got)

@@ -246,7 +246,7 @@ func testEncryptAndRekeyAll(t *testing.T, f *fixture) {
 func testOldAndNewProgram(t *testing.T, f *fixture) {
 	holder, others := f.holder(t)
 	old := others[0]
-	f.offerOwnPackage(t) // first, so that all nodes get the same version
+	f.offerOwnPackage(t)                   // first, so that all nodes get the same version
 	for _, node := range lab.NodeNames() { // a cluster in an upgrade still has the settings of that release
 		f.editSettings(t, node, "/^SINGLE_WRITER=/d; /^WRITER_PORT=/d; s/^BACKUP_STORE=none/BACKUP_STORE=/")
 	}
