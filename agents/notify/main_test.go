@@ -68,9 +68,17 @@ func TestHolderWaitsWithoutLimit(t *testing.T) {
 		if err := server.SetSocket(filepath.Join(server.Directory, "no-socket")); err != nil {
 			t.Fatal(err)
 		}
+		if err := os.Chmod(server.Directory, 0o700); err != nil { // as the galera agent creates it
+			t.Fatal(err)
+		}
 		awaitEndOfWriter(server, view) // it has never been the holder
 		if err := server.MarkWriter(admitted); err != nil {
 			t.Fatal(err)
+		}
+		for path, want := range map[string]os.FileMode{server.Directory: 0o001, filepath.Join(server.Directory, "server.writer"): 0o004} {
+			if info, err := os.Stat(path); err != nil || info.Mode()&want == 0 {
+				t.Errorf("the user of the server cannot use %s: %v", path, err)
+			}
 		}
 		const patience = 10 * timeout
 		begin := time.Now()

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
+	"os"
 	"path/filepath"
 	"runtime"
 	"slices"
@@ -174,7 +175,8 @@ func (n *fakeNode) moveTo(holder string) {
 		nodes = append(nodes, nodeState(name, "online", "holdfast-member="+name+" vip-takeover=1", action))
 	}
 	n.change(func() {
-		if n.cib, n.address = placementOf(parseCIB(n.t, "", nodes...).State(), "db2", vip), decide.Absent; holder == "db2" {
+		n.cib = placementOf(parseCIB(n.t, "", nodes...).State(), "db2", vip)
+		if n.withdraw(decide.Absent); holder == "db2" {
 			n.admit(decide.Started)
 		}
 		select {
@@ -187,6 +189,14 @@ func (n *fakeNode) moveTo(holder string) {
 func (n *fakeNode) admit(address decide.Address) {
 	n.address = address
 	if err := n.server.MarkAdmitted(vip.ID, n.now()); err != nil {
+		n.t.Error(err)
+	}
+}
+
+// withdraw removes the address, and kills the sessions.
+func (n *fakeNode) withdraw(address decide.Address) {
+	n.address = address
+	if err := os.RemoveAll(filepath.Join(n.server.Directory, "server.writer")); err != nil {
 		n.t.Error(err)
 	}
 }
@@ -265,9 +275,9 @@ func (n *fakeNode) runAgent(_ context.Context, action string, _ floating.Resourc
 	case lease.RestoreAction:
 		n.admit(decide.Started)
 	case lease.ReleaseAction:
-		n.address = decide.Released
+		n.withdraw(decide.Released)
 	case lease.EndAction:
-		n.address = decide.Absent
+		n.withdraw(decide.Absent)
 	}
 	return "", nil
 }

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"holdfast/agents/internal/admission"
-	"holdfast/agents/internal/floating"
 	"holdfast/agents/internal/lease"
 	"holdfast/agents/internal/monitor"
 	"holdfast/agents/internal/servicelog"
@@ -208,7 +207,7 @@ func (s *service) step(ctx context.Context, gates []io.Closer) {
 		}
 	}
 	removeAddresses(ctx, decisions)
-	s.renewWriter(decisions)
+	s.adjustWriter(decisions)
 	if len(gates) > 0 && s.database.IsFormerWriter() { // the server did not answer when the address was removed
 		s.sessions.check(admission.Timeout)
 	}
@@ -226,15 +225,6 @@ func (s *service) step(ctx context.Context, gates []io.Closer) {
 	}
 	s.publish(ctx) // while the agent checks for a start on another node, the agent there can see the score of a lease
 	s.finishStep(ctx, decisions)
-}
-
-// renewWriter lets a server rejoin whose node keeps the address in maintenance mode, in which no other node can have taken it.
-func (s *service) renewWriter(decisions map[*floatingIP]decision) {
-	for f, d := range decisions {
-		if d.IsMaintenance && d.Address == decide.Started && d.action == decide.None && !floating.IsForReading(f.ID) {
-			_ = s.database.MarkWriter(s.system.now()) // the next step tries again
-		}
-	}
 }
 
 // observe returns the facts for each floating IP, apart from its address.

@@ -51,6 +51,25 @@ func TestLoopInTime(t *testing.T) {
 	})
 }
 
+func TestWriterFileIsRepaired(t *testing.T) {
+	runLoop(t, "holder without the file", "db2", func(n *fakeNode) {
+		if !n.server.HasWriterFromBefore(n.now()) {
+			n.t.Error("the server would rejoin with the sessions of a holder")
+		}
+	})
+	runLoop(t, "file without the address", "db1", func(n *fakeNode) {
+		if err := n.server.MarkWriter(n.now()); err != nil {
+			n.t.Fatal(err)
+		}
+		if n.pass(2 * tick); n.server.IsFormerWriter() {
+			n.t.Error("the sessions of a primary server are killed")
+		}
+		if n.isolate(); !n.server.IsFormerWriter() {
+			n.t.Error("nothing ends the wait of the server")
+		}
+	})
+}
+
 func TestLoopAfterDelay(t *testing.T) {
 	exclude := func(n *fakeNode) { n.isolate(); n.missView(); n.join() }
 	for _, test := range []struct {

@@ -57,7 +57,10 @@ func (c *Conn) killWriters(ctx context.Context) error {
 	if err := UnlessRefusal(c.signal(movesignal.Serving())); err != nil {
 		return err
 	}
-	return errors.Join(c.server.removeFile(formerWriterFile), c.awaitCommits(killed), c.server.removeFile(writerFile))
+	if err := errors.Join(c.server.removeFile(formerWriterFile), c.awaitCommits(killed)); err != nil {
+		return err
+	}
+	return c.server.removeFile(writerFile)
 }
 
 // EndSessions ends the sessions of the selected TCP clients. It returns when none of them can begin a commit.

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// Reading is what the holder knows at one time.
+// Reading is the state of the holder's server and links at one time.
 type Reading struct {
 	Group
 	At         time.Time
@@ -22,7 +22,7 @@ type Order struct {
 	Table      Hold
 	IsHeld     bool          // a hold begins or is renewed
 	IsOver     bool          // a hold ends
-	Waited     time.Duration // since the begin of that hold
+	Waited     time.Duration // since the beginning of that hold
 	NeedsProof bool          // a causal read may end the hold
 	Pause      time.Duration // until the next reading
 }
