@@ -211,6 +211,9 @@ func TestNewClusterOfOperatorKeepsDatabases(t *testing.T) {
 	db1.grastate, db1.innodb, db1.databases, db1.lastWrite = "", bootstrap.NoPosition(), true, s.now
 	s.permanent["db1"]["galera-history"] = historyA + ":0"
 	s.runPacemaker() // fails the test if an SST replaces the databases
+	// db2 has data, so db1 first pauses. But db2 never joins.
+	s.now = s.now.Add(11 * time.Second)
+	s.runPacemaker()
 	if !db1.primary || db1.movedLogs == "" {
 		t.Errorf("db1 has not joined, or its old data were not kept:\n%s", s)
 	}

@@ -56,6 +56,7 @@ func (c virtualCluster) install(t *testing.T) {
 		t.FailNow()
 	}
 	c.runOnEachNode(t, withoutPackageLists)
+	c.run(t, "db1", "sed", "-i", "/^default_request_timeout =/s/=.*/= 600/", "/usr/lib/python3/dist-packages/pcs/settings.py")
 	c.follow(t, "db1", firstSetup)
 	must(t, c.prepareCluster(t.Context()))
 }

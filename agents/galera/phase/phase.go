@@ -82,8 +82,8 @@ type State struct {
 	Servers        string
 	ServersChanged time.Time
 
-	// EndedJoins counts the joins in a row that a donor has ended. The server does not start before NextJoin,
-	// which also lets a node with data join first.
+	// EndedJoins counts the joins in a row that a donor has ended. The server does not start before NextJoin.
+	// The head start of a node with data also begins then.
 	EndedJoins string
 	NextJoin   time.Time
 

@@ -34,9 +34,13 @@ func joinInTurn(ctx context.Context, n *local.Node, next Next) (Next, error) {
 	if isFree, reason := findDonor(s, n.Saved.Age()); !isFree {
 		return Next{Reason: reason}, nil
 	}
-	hasPaused := n.Clock.Now().Sub(n.Saved.NextJoin) < n.Saved.Age()
-	if !hasPaused && mustJoinLater(s) {
-		return Next{}, n.Saved.Update(func(state *phase.State) { state.NextJoin = n.Clock.Now().Add(headStart) })
+	if mustJoinLater(s) {
+		switch paused := n.Clock.Now().Sub(n.Saved.NextJoin); {
+		case paused > n.Saved.Age(): // the pause begins, once in each phase
+			return Next{}, n.Saved.Update(func(state *phase.State) { state.NextJoin = n.Clock.Now() })
+		case paused >= 0 && paused < headStart:
+			return Next{}, nil
+		}
 	}
 	if next, err = admitJoin(ctx, n, next); next.Step != Join {
 		return next, err
