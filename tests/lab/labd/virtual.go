@@ -28,7 +28,7 @@ const (
 	interfacesFile = "auto lo\niface lo inet loopback\n\nallow-hotplug eth0\niface eth0 inet static\n\taddress %s/%d\n"
 	// clockUnit takes the place of NTP, because the clock of a busy guest falls behind.
 	clockUnit = `[Service]
-ExecStart=sh -c 'while sleep 3; do date --set=@$$(cat /sys/class/rtc/rtc0/since_epoch) >/dev/null; done'
+ExecStart=sh -c 'while sleep 60; do date --set=@$$(cat /sys/class/rtc/rtc0/since_epoch) >/dev/null; done'
 `
 	fstabFile = "/dev/vda / ext4 errors=remount-ro 0 1\nshared " + SharedDirectory + " 9p trans=virtio,version=9p2000.L 0 0\n"
 )
