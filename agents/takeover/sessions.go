@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"errors"
+	"net"
 	"sync/atomic"
 	"time"
 
@@ -100,7 +101,7 @@ func (k *sessionKeeper) adjust(ctx context.Context, hasCaughtUp func() bool) (is
 		var err error
 		var isHolder bool
 		if c != nil {
-			addresses, observeErr := observeAddresses(c.Writers())
+			addresses, observeErr := observeAddresses(c.Writers(), observeAddress)
 			if observeErr != nil {
 				return observeErr
 			}
@@ -134,7 +135,7 @@ func (k *sessionKeeper) role() (hasFloatingIP, isHolder bool) {
 	if c == nil {
 		return false, false
 	}
-	addresses, _ := observeAddresses(c.Writers()) // adjust reports the error
+	addresses, _ := observeAddresses(c.Writers(), observeAddress) // adjust reports the error
 	return len(c.Resources) > 0, decide.IsHolder(addresses)
 }
 
@@ -163,10 +164,12 @@ func (k *sessionKeeper) adjustWrites(ctx context.Context, conn *admission.Conn, 
 	return errors.Join(err, refusalErr)
 }
 
-func observeAddresses(resources []floating.Resource) ([]decide.Address, error) {
+func observeAddresses(
+	resources []floating.Resource, observe func(floating.Resource) (decide.Address, *net.Interface, error),
+) ([]decide.Address, error) {
 	var addresses []decide.Address
 	for _, r := range resources {
-		address, _, err := observeAddress(r)
+		address, _, err := observe(r)
 		if err != nil {
 			return nil, err
 		}

@@ -10,13 +10,9 @@ import (
 // adjustWriter repairs the file for which a server waits after an exclusion; see the rule 2 of agents/ipaddr2/DESIGN.md. The agent
 // writes and removes it, but an action can fail or be killed. It ignores errors, because the next step tries again.
 func (s *service) adjustWriter(decisions map[*floatingIP]decision) {
-	var addresses []decide.Address
-	for _, r := range s.placement.Writers() {
-		address, _, err := s.system.observeAddress(r)
-		if err != nil {
-			return
-		}
-		addresses = append(addresses, address)
+	addresses, err := observeAddresses(s.placement.Writers(), s.system.observeAddress)
+	if err != nil {
+		return
 	}
 	isHolder, isMarked := decide.IsHolder(addresses), s.database.HasWriter()
 	isReleasing := slices.ContainsFunc(slices.Collect(maps.Values(decisions)), func(d decision) bool { return d.action == decide.Release })
