@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"slices"
 	"strings"
 	"time"
 
@@ -136,11 +137,29 @@ func (f *fakeCluster) status() *pacemaker.Status {
 // Update changes transient attributes, or returns an error if noUpdates is set. While Corosync waits, it waits for five
 // seconds.
 func (f *fakeCluster) Update(_ context.Context, changes ...pacemaker.Change) error {
-	if err := f.send(changes...); err != nil || len(f.s.delayed) == 0 {
+	if err := f.send(changes...); err != nil {
 		return err
+	}
+	if len(f.s.delayed) == 0 {
+		return f.checkNotOverwritten(changes)
 	}
 	f.s.now = f.s.now.Add(5 * time.Second)
 	if f.s.deliverChanges(); len(f.s.delayed) > 0 {
+		return pacemaker.ErrNotVisible
+	}
+	return nil
+}
+
+// checkNotOverwritten calls duringUpdate, and returns an error if that has undone a change.
+func (f *fakeCluster) checkNotOverwritten(changes []pacemaker.Change) error {
+	during := f.s.duringUpdate
+	if during == nil {
+		return nil
+	}
+	f.s.duringUpdate = nil
+	during()
+	f.s.duringUpdate = during
+	if slices.ContainsFunc(changes, func(c pacemaker.Change) bool { return f.s.attrs[c.Node][c.Name] != c.Value }) {
 		return pacemaker.ErrNotVisible
 	}
 	return nil

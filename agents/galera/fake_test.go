@@ -41,6 +41,7 @@ type simulation struct {
 	membershipTimeout time.Duration   // of Corosync; negative: it does not answer
 	floatingIP        string          // the node with the floating IP; "": the cluster has none
 	cibReads          int             // how often the agent read the attributes of this node from the CIB
+	duringUpdate      func()          // called while an update waits for the CIB; may be nil
 	beforeStatus      func()          // called before each reading of the cluster's status; may be nil
 
 	now         time.Time

@@ -65,6 +65,20 @@ func TestOperatorsChoiceDuringElection(t *testing.T) {
 	}
 }
 
+// On a slow winner, the monitors of the peers run between all steps of the promotion.
+func TestPeersDoNotUndoBootstrapOfSlowWinner(t *testing.T) {
+	s := newSimulation(t)
+	for i, n := range s.nodes {
+		n.crashServerAt(historyA, int64(10+i))
+		s.runAction(n.name, "start")
+		n.role = "Unpromoted"
+	}
+	s.duringUpdate = func() { s.runAction("db1", "monitor") }
+	if code, reason := s.runAction("db3", "promote"); code != ocf.Success || !s.node("db3").running {
+		t.Errorf("promote on db3: %v %s; want it to bootstrap:\n%s", code, reason, s)
+	}
+}
+
 // After a temporary error the view is read again. Otherwise the election would wait for nodes that
 // may never return.
 func TestViewIsReadAgainAfterError(t *testing.T) {

@@ -24,7 +24,8 @@ func Bootstrap(ctx context.Context, n *local.Node, own datadir.Report, plan boot
 	if err := n.CIB.WriteRecords(ctx, bootstrap.BypassRecords(plan.Nodes, n.Name, plan.View, plan.Bypassed)); err != nil {
 		return err
 	}
-	if err := n.CIB.Update(ctx, deletions...); err != nil {
+	// The report goes first. While it exists, the peers elect this node again, and publish the result again.
+	if err := n.CIB.Update(ctx, append(n.CIB.Own().ReportDeletions(), deletions...)...); err != nil {
 		return err
 	}
 	n.Log.Info("Node <"+n.Name+"> is bootstrapping the cluster", "position", own.Position)
