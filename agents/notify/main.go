@@ -15,6 +15,7 @@ import (
 	"holdfast/agents/internal/admission"
 	"holdfast/agents/internal/lease"
 	"holdfast/internal/base/proc"
+	"holdfast/internal/rules/wsrep"
 	"holdfast/internal/system/vote"
 )
 
@@ -55,11 +56,7 @@ func main() {
 
 // isMissed reports whether the others have formed this primary view without the server, which now rejoins.
 func isMissed(args []string) bool {
-	has := func(option, value string) bool {
-		at := slices.Index(args, option)
-		return at >= 0 && at+1 < len(args) && args[at+1] == value
-	}
-	return has("--primary", "yes") && has("--index", "-1")
+	return wsrep.NotifyOption(args, "--primary") == "yes" && wsrep.NotifyOption(args, "--index") == "-1"
 }
 
 // awaitEndOfWriter returns when the node has given up the floating IP that it had before a missed view, and has killed its sessions.

@@ -6,7 +6,6 @@ import (
 	"log"
 	"net"
 	"os"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -16,6 +15,7 @@ import (
 	"holdfast/agents/internal/admission"
 	"holdfast/agents/internal/lease"
 	"holdfast/agents/takeover/decide"
+	"holdfast/internal/rules/wsrep"
 )
 
 const (
@@ -77,10 +77,8 @@ func parseView(message string) (v view, isView bool) {
 	words := strings.Split(message, lease.Separator)
 	pid, err := strconv.Atoi(words[0])
 	v = view{PID: pid, Time: lease.Now(), Args: words[1:]}
-	if at := slices.Index(words, lease.TimeOption); at >= 0 && at+1 < len(words) {
-		if sent, err := strconv.ParseInt(words[at+1], 10, 64); err == nil {
-			v.Time = lease.Moment(sent)
-		}
+	if sent, err := strconv.ParseInt(wsrep.NotifyOption(words, lease.TimeOption), 10, 64); err == nil {
+		v.Time = lease.Moment(sent)
 	}
 	return v, err == nil && pid > 0
 }

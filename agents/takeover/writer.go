@@ -14,14 +14,18 @@ func (s *service) adjustWriter(decisions map[*floatingIP]decision) {
 	if err != nil {
 		return
 	}
-	isHolder, isMarked := decide.IsHolder(addresses), s.database.HasWriter()
 	isReleasing := slices.ContainsFunc(slices.Collect(maps.Values(decisions)), func(d decision) bool { return d.action == decide.Release })
-	switch {
-	case isHolder && s.placement.Maintenance(s.placement.Own) && !isReleasing: // no other node can have become the writer
+	w := decide.Writer{
+		Addresses: addresses, Server: s.saved.Server.State, HasMark: s.database.HasWriter(), HasCIB: s.placement.Own != "",
+		IsMaintenance: s.placement.Maintenance(s.placement.Own), IsReleasing: isReleasing,
+	}
+	switch w.Repair() {
+	case decide.RenewMark:
 		_ = s.database.MarkWriter(s.system.now())
-	case isHolder && !isMarked:
+	case decide.RestoreMark:
 		_ = s.database.MarkWriter(0)
-	case !isHolder && isMarked && s.placement.Own != "" && s.saved.Server.State == decide.NonPrimary:
+	case decide.EndMark:
 		_ = s.database.MarkFormerWriter()
+	case decide.NoRepair:
 	}
 }

@@ -4,6 +4,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"holdfast/internal/rules/wsrep"
 )
 
 // State is the state of the server of this node.
@@ -30,22 +32,16 @@ type Server struct {
 // WithView returns the server after a view. args are the arguments of wsrep_notify_cmd. A server that rejoins first
 // reports the primary views that it has missed, with the index -1.
 func (s Server) WithView(args []string) Server {
-	option := func(name string) string {
-		if at := slices.Index(args, name); at >= 0 && at+1 < len(args) {
-			return args[at+1]
-		}
-		return ""
-	}
 	var members, uuids []string
-	for member := range strings.SplitSeq(option("--members"), ",") {
+	for member := range strings.SplitSeq(wsrep.NotifyOption(args, "--members"), ",") {
 		uuid, rest, _ := strings.Cut(member, "/") // UUID/NAME/ADDRESS
 		name, _, _ := strings.Cut(rest, "/")
 		members, uuids = append(members, name), append(uuids, uuid)
 	}
-	index, err := strconv.Atoi(option("--index"))
+	index, err := strconv.Atoi(wsrep.NotifyOption(args, "--index"))
 	isMember := err == nil && index >= 0 && index < len(members)
 	switch {
-	case option("--primary") != "yes":
+	case wsrep.NotifyOption(args, "--primary") != "yes":
 		s.State = NonPrimary
 	case isMember && slices.Contains(slices.Delete(slices.Clone(members), index, index+1), members[index]):
 		s.State, s.Name = Unknown, "" // the other nodes could not see its exclusion

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"holdfast/internal/rules/equality"
+	"holdfast/internal/rules/wsrep"
 	"holdfast/internal/system/mariadb"
 )
 
@@ -99,8 +100,8 @@ func EndAtView(ctx context.Context, file string, args []string) error {
 // members returns the sorted UUIDs in the option --members UUID/NAME/ADDRESS,...
 func members(args []string) []string {
 	var uuids []string
-	if i := slices.Index(args, "--members"); i >= 0 && i+1 < len(args) {
-		for member := range strings.SplitSeq(args[i+1], ",") {
+	if list := wsrep.NotifyOption(args, "--members"); list != "" {
+		for member := range strings.SplitSeq(list, ",") {
 			uuid, _, _ := strings.Cut(member, "/")
 			uuids = append(uuids, uuid)
 		}
