@@ -5,7 +5,7 @@ import "time"
 // Node is a node of the cluster, as Pacemaker sees it.
 type Node struct {
 	Name       string
-	Promoted   bool // its server is a member of the cluster
+	Promoted   bool // its server is in the primary component
 	HasAddress bool // the floating IP, so that clients would wait for the backup
 	Standby    bool
 }
@@ -34,7 +34,7 @@ func (c Catalog) Obstacle(nodes []Node, self string, isAsked bool, p Policy, now
 	}
 	switch {
 	case !suitable:
-		return "the server of " + self + " is not a member of the cluster"
+		return "the server of " + self + " is not in the primary component"
 	case preferred == self, isAsked, !proven, now.Sub(newest.Begun) >= p.Interval+takeoverDelay:
 		return ""
 	}
