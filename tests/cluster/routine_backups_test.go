@@ -37,10 +37,14 @@ const countUserTables = "SELECT COUNT(*) FROM information_schema.TABLES " +
 	"AND ENGINE = 'InnoDB' AND TABLE_TYPE <> 'SEQUENCE'"
 
 // testBackupUnderLoad compares the slowest write during a full and an incremental backup with the
-// slowest one of a minute without a backup. No write may fail. The database has 200 MB.
+// slowest one of half a minute without a backup. No write may fail. The database has 200 MB.
 func testBackupUnderLoad(t *testing.T, f *fixture) {
 	f.stopClient(t) // the measurements have their own
 	node := f.prepareBackups(t)
+	// All nodes of the lab share one disk, so the files of a backup would delay the flushes of the other servers.
+	for _, dir := range []string{backupStore, "/var/lib/holdfast-backup"} {
+		f.changeNode(t, node, "cd "+dir+"; mount -t tmpfs -o mode=700 tmpfs "+dir+"; cp -a . "+dir, "umount "+dir+"; rm -r "+dir)
+	}
 	f.runSQL(t, node, "CREATE DATABASE shop; CREATE TABLE shop.pictures (id INT AUTO_INCREMENT PRIMARY KEY, content BLOB)")
 	for range 20 {
 		f.runSQL(t, node, "INSERT INTO shop.pictures (content) SELECT RANDOM_BYTES(1000) FROM shop.seq_1_to_10000")
@@ -59,7 +63,7 @@ func testBackupUnderLoad(t *testing.T, f *fixture) {
 		}
 		return v.LongestWrite
 	}
-	usual := slowestWrite("sleep", "60")
+	usual := slowestWrite("sleep", "30")
 	for _, kind := range []string{"--full", "--now"} {
 		slowest := slowestWrite(f.labctl, "--state", f.State(), "exec", node, "--", "holdfast-backup", "run", "--here", "--now", kind)
 		t.Logf("slowest write with %s %v, without a backup %v", kind, slowest, usual)
@@ -76,7 +80,6 @@ func testBackupUnderLoad(t *testing.T, f *fixture) {
 		}
 	}
 	f.runSQL(t, node, "DROP DATABASE shop")
-	f.run(t, node, "rm", "-r", backupStore)
 	f.undoAllChanges(t)
 }
 
