@@ -32,7 +32,7 @@ func testVirtualMachines(t *testing.T) {
 	c := virtualCluster{newUser{fixture: newFixture(t), guide: readGuideBlocks(t, firstGuide, firstBlocks)}}
 	c.options.State, c.options.Debs, c.options.Suite = labDirectory(t), nil, "trixie"
 	c.options.Virtual = strings.Fields(cmp.Or(os.Getenv("VMS"), "db3"))
-	c.timeout = 5 * defaultTimeout
+	c.timeout = 10 * defaultTimeout
 	must(t, c.startNodes(t.Context()))
 	c.endWithTest(t)
 	c.install(t)

@@ -14,8 +14,9 @@ import (
 )
 
 const (
-	bootTimeout    = 10 * time.Minute // for an emulated machine
-	installTimeout = 5 * time.Minute
+	bootTimeout         = 2 * time.Minute
+	emulatedBootTimeout = 30 * time.Minute
+	installTimeout      = 5 * time.Minute
 )
 
 // Wait calls condition until it returns true or ctx ends, with pauses of 0.1 to 2 seconds. state
@@ -55,10 +56,18 @@ func WaitFor(
 	return Wait(ctx, state, condition)
 }
 
-// WaitBooted waits until a node has finished booting, at most ten minutes. It returns the systemd
+// WaitBooted waits until a node has finished booting. It returns the systemd
 // units that failed. They are no error, because a new Debian machine may have some.
 func (l *Lab) WaitBooted(ctx context.Context, node string) (failed []string, err error) {
-	ctx, cancel := context.WithTimeout(ctx, bootTimeout)
+	status, err := l.nodeStatus(ctx, node)
+	if err != nil {
+		return nil, err
+	}
+	limit := bootTimeout
+	if status.Virtual {
+		limit = emulatedBootTimeout
+	}
+	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	err = Wait(ctx, node+" to finish booting", func(ctx context.Context) (string, bool) {
 		// This fails at once until systemd listens. Then it returns after the boot, which may have

@@ -80,7 +80,8 @@ func VirtualRecipe() Recipe {
 		Hooks: []string{
 			forgetHost,
 			// An emulated processor needs minutes for the drivers of all hardware, and for the profiles of programs that it lacks.
-			`echo MODULES=list >"$1/etc/initramfs-tools/conf.d/lab"; printf '%s\n' virtio_pci virtio_blk ext4 >"$1/etc/initramfs-tools/modules"
+			`echo MODULES=list >"$1/etc/initramfs-tools/conf.d/lab"
+			printf '%s\n' virtio_pci virtio_blk virtio_net ext4 >"$1/etc/initramfs-tools/modules"
 			chroot "$1" update-initramfs -u
 			find "$1/etc/apparmor.d" -maxdepth 1 -type f ! -name 'usr.sbin.*' -delete`,
 		},
