@@ -76,6 +76,9 @@ and if the command ends. To follow the job again, repeat the command.`,
 			result, err = command.List(ctx)
 		default:
 			result, err = command.Run(ctx, args[0], args[1])
+			if err == nil && command.DryRun { // as for each other command, the result is whether a real run would change something
+				result.HasChanged = result.Method != alter.Nothing
+			}
 		}
 		a.altered, a.runner.HasChanged = &result, result.HasChanged
 		switch {

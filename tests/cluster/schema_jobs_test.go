@@ -136,5 +136,8 @@ func (s schemaLab) alter(t *testing.T, node, method, statement string, options .
 	if report.Alter.Method != method {
 		t.Errorf("%s: the method is %q, want %q", statement, report.Alter.Method, method)
 	}
+	if slices.Contains(options, "--dry-run") && strings.Contains(out, "all nodes have this change") {
+		t.Errorf("the dry run reports that the nodes have this change: %s", statement)
+	}
 	return report.Alter
 }
