@@ -130,6 +130,7 @@ INSERT INTO t (id) VALUES (1);`, cluster, "--host="+lab.FloatingIP, "--host="+ot
 	defer func() { f.timeout /= 2 }()
 	f.waitSQL(t, holder, "SELECT COUNT(x) FROM app.t", "0")
 	f.waitHealthy(t, others[0])
+	f.setAppliers(t, 4, lab.NodeNames()...)
 	f.setServerParameter(t, "restart_after=300") // status warns of a value that differs from the settings
 	f.waitVerdicts(t, others[0], "ok", "would survive")
 	checkMatches(t, f.checkEqualDumps(t, "app"), "`x` int")
