@@ -48,6 +48,9 @@ func testVirtualMachines(t *testing.T) {
 
 func (c virtualCluster) install(t *testing.T) {
 	c.offerRepository(t, lab.NodeNames()...)
+	for _, node := range c.options.Virtual { // their clocks are late, and apt refuses a signature from the future
+		c.run(t, node, "sh", "-c", "date --set=@$(cat /sys/class/rtc/rtc0/since_epoch)")
+	}
 	var nodes sync.WaitGroup
 	for _, node := range lab.NodeNames() {
 		nodes.Go(func() { t.Run("prepare-"+node, func(t *testing.T) { c.follow(t, node, firstPrepare) }) })
