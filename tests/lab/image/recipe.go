@@ -56,9 +56,7 @@ func NodeRecipe(suite string) Recipe {
 			`chroot "$1" systemctl --quiet enable systemd-networkd.service`,
 			forgetHost,
 			`rm -rf "$1"/var/log/journal/* "$1"/var/cache/apt/*.bin`,
-			// Otherwise, systemctl enable and disable reload systemd six times for each service that
-			// also has a script for SysV init.
-			`ln -sf /bin/true "$1/usr/lib/systemd/systemd-sysv-install"`,
+			skipSysV,
 			// systemd runs its generators at each reload. These are for devices and services that nodes
 			// do not have.
 			`mkdir -p "$1/etc/systemd/system-generators"
@@ -69,8 +67,8 @@ func NodeRecipe(suite string) Recipe {
 	}
 }
 
-// VirtualRecipe returns the recipe of the image of virtual machines: Debian 13 with its own kernel and ifupdown, and without
-// the changes that make a container faster. It has all that the package holdfast depends on.
+// VirtualRecipe returns the recipe of the image of virtual machines: Debian 13 with its own kernel and ifupdown.
+// It has all that the package holdfast depends on.
 func VirtualRecipe() Recipe {
 	node := NodeRecipe("trixie")
 	return Recipe{
@@ -84,9 +82,17 @@ func VirtualRecipe() Recipe {
 			printf '%s\n' virtio_pci virtio_blk virtio_net ext4 >"$1/etc/initramfs-tools/modules"
 			chroot "$1" update-initramfs -u
 			find "$1/etc/apparmor.d" -maxdepth 1 -type f ! -name 'usr.sbin.*' -delete`,
+			skipSysV,
+			// Each worker of pcsd needs ten seconds to start.
+			`echo PCSD_WORKER_COUNT=1 >>"$1/etc/default/pcsd"
+			echo DefaultTimeoutStartSec=10min >>"$1/etc/systemd/system.conf"`,
 		},
 	}
 }
+
+// skipSysV is a hook. Otherwise, systemctl enable and disable reload systemd six times for each service that also has a script for
+// SysV init.
+const skipSysV = `ln -sf /bin/true "$1/usr/lib/systemd/systemd-sysv-install"`
 
 // forgetHost is a hook. Each node needs its own machine ID, so the image must not have one.
 const forgetHost = `: > "$1/etc/machine-id"; rm -f "$1/etc/hostname" "$1/etc/resolv.conf" "$1/var/lib/dbus/machine-id"`
