@@ -61,7 +61,7 @@ func (f *fixture) checkExit(t *testing.T, node string, want int, command string,
 // tryScript runs a shell script on a node, and returns its standard output and error, and its exit status.
 func (f *fixture) tryScript(t *testing.T, node, script string) (out string, status int) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), 4*defaultTimeout)
+	ctx, cancel := context.WithTimeout(t.Context(), max(4*defaultTimeout, f.timeout))
 	defer cancel()
 	out, err := f.Exec(ctx, node, "sh", "-ec", "exec 2>&1\n"+script)
 	t.Logf("%s# %s\n%s", node, script, out)

@@ -38,13 +38,14 @@ const (
 // newUser follows firstGuide. The spare machine is the host of the application, and later the staging server.
 type newUser struct {
 	*fixture
-	guide []commandBlock
-	host  string
+	guide    []commandBlock
+	host     string
+	settings map[string]string // that differ from the guide, such as the timeouts of a busy machine
 }
 
 // testFirstApplication runs each block of commands in firstGuide, on machines that have no package of Holdfast yet.
 func testFirstApplication(t *testing.T) {
-	u := newUser{newFixture(t), readGuideBlocks(t, firstGuide, firstBlocks), lab.Spare().Name}
+	u := newUser{newFixture(t), readGuideBlocks(t, firstGuide, firstBlocks), lab.Spare().Name, clusterSettings()}
 	u.options.State, u.options.Debs = labDirectory(t), nil
 	must(t, u.startNodes(t.Context()))
 	u.endWithTest(t)
@@ -169,16 +170,22 @@ func (u newUser) follow(t *testing.T, node string, block int) {
 func (u newUser) edit(t *testing.T, node, file string) {
 	t.Helper()
 	typed := strings.ReplaceAll(readShownText(t, file), "/mnt/backup", labd.SharedDirectory)
+	text := replaceSettings(u.run(t, node, "cat", file), typed)
 	if file == settingsFile {
-		for key, value := range clusterSettings() { // the timeouts of a busy machine
-			typed += key + "=" + value + "\n"
+		for key, value := range u.settings {
+			text = replaceSettings(text, key+"="+value+"\n")
 		}
 	}
-	kept := slices.DeleteFunc(slices.Collect(strings.Lines(u.run(t, node, "cat", file))), func(line string) bool {
+	u.write(t, node, file, text)
+}
+
+// replaceSettings appends lines to a text, and removes its lines with the same keys.
+func replaceSettings(text, lines string) string {
+	kept := slices.DeleteFunc(slices.Collect(strings.Lines(text)), func(line string) bool {
 		key, _, _ := strings.Cut(line, "=")
-		return strings.Contains("\n"+typed, "\n"+key+"=")
+		return strings.Contains("\n"+lines, "\n"+key+"=")
 	})
-	u.write(t, node, file, strings.Join(kept, "")+typed)
+	return strings.Join(kept, "") + lines
 }
 
 // waitShownStatus waits until the status has this exit status, and each line that the guide shows under a label.

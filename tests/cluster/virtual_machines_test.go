@@ -17,21 +17,23 @@ import (
 	"holdfast/tests/lab/labd"
 )
 
-// emulatedSettings are the timeouts of a cluster whose processors are emulated.
-var emulatedSettings = map[string]string{"TOLERATED_PAUSE": "30", "SUSPECT_TIMEOUT": "15000", "TOKEN": "15000", "CONSENSUS": "30000"}
+// emulatedSettings are those of a cluster whose processors are emulated.
+var emulatedSettings = map[string]string{
+	"TOLERATED_PAUSE": "30", "SUSPECT_TIMEOUT": "15000", "TOKEN": "15000", "CONSENSUS": "30000",
+	"DATABASE_MONITOR": "10", "ADDRESS_MONITOR": "10",
+	"BACKUP_STORE": "none", "BACKUP_PASSWORD": "", // a backup has the lowest priority, and such a processor is seldom idle
+}
 
 // virtualCluster is a cluster that a new user has set up on virtual machines.
 type virtualCluster struct{ newUser }
 
 // testVirtualMachines runs the faults that need a kernel and a disk of the node's own. The variable VMS has the nodes that are
-// virtual machines; the others are containers. The default is one node, because each keeps a core busy.
+// virtual machines; the others are containers. The default is one node, because each keeps a core busy. It is the node that
+// has the least to do in the setup: db1 runs it, and db3 is the first donor.
 func testVirtualMachines(t *testing.T) {
-	for name, value := range emulatedSettings {
-		t.Setenv(name, cmp.Or(os.Getenv(name), value))
-	}
-	c := virtualCluster{newUser{fixture: newFixture(t), guide: readGuideBlocks(t, firstGuide, firstBlocks)}}
+	c := virtualCluster{newUser{fixture: newFixture(t), guide: readGuideBlocks(t, firstGuide, firstBlocks), settings: emulatedSettings}}
 	c.options.State, c.options.Debs, c.options.Suite = labDirectory(t), nil, "trixie"
-	c.options.Virtual = strings.Fields(cmp.Or(os.Getenv("VMS"), "db3"))
+	c.options.Virtual = strings.Fields(cmp.Or(os.Getenv("VMS"), "db2"))
 	c.timeout = 10 * defaultTimeout
 	must(t, c.startNodes(t.Context()))
 	c.endWithTest(t)

@@ -72,6 +72,8 @@ func (n *node) qemuCommand() (*exec.Cmd, error) {
 		// An emulated processor cannot do the periodic work of a node in real time. So the clock of a busy guest counts
 		// instructions, of 4 ns each.
 		"-icount", "shift=2",
+		// Without these instructions, TLS takes most of the time of a state transfer.
+		"-cpu", "qemu64,+aes,+pclmulqdq,+ssse3,+sse4.1,+sse4.2",
 		"-display", "none", "-serial", "stdio", "-kernel", filepath.Join(n.root, "vmlinuz"), "-initrd", filepath.Join(n.root, "initrd.img"),
 		// With random addresses, QEMU translates the code of each library again for each process.
 		"-append", "root=/dev/vda ro console=ttyS0 loglevel=4 net.ifnames=0 systemd.wants=lab-clock.service "+
