@@ -84,12 +84,13 @@ func (c virtualCluster) survive(t *testing.T, fault func(t *testing.T, holder st
 		now, err := c.Exec(ctx, holder, "cat", bootID)
 		return fmt.Sprint(now, err), err == nil && now != before
 	})
-	c.waitHealthy(t, holder)
+	observer := otherNode(holder) // a command every two seconds would take half of an emulated processor
+	c.waitHealthy(t, observer)
 	c.waitSynced(t)
-	c.waitService(t, holder, "after the fault")
+	c.waitService(t, observer, "after the fault")
 	client.stopAndVerify(t, true)
 	waitUntil(t, c.timeout, "a verdict without a problem", func(ctx context.Context) (string, bool) {
-		out, err := c.Exec(ctx, holder, "holdfast-cluster", "status")
+		out, err := c.Exec(ctx, observer, "holdfast-cluster", "status")
 		return out, err == nil
 	})
 }
