@@ -77,7 +77,7 @@ func (c virtualCluster) survive(t *testing.T, fault func(t *testing.T, holder st
 	}
 	const bootID = "/proc/sys/kernel/random/boot_id"
 	before := c.run(t, holder, "cat", bootID)
-	client := c.startClient(t, "--interval", "500ms", "--timeout", "20s", "--threshold", "10s", "--direct", "500ms")
+	client := c.startClient(t, "--interval", "2s", "--timeout", "20s", "--threshold", "10s", "--direct", "2s")
 	defer client.cancel()
 	fault(t, holder)
 	waitUntil(t, c.timeout, holder+" to boot again", func(ctx context.Context) (string, bool) {
