@@ -34,11 +34,7 @@ func TestPromotionOfDonor(t *testing.T) {
 		},
 		"bootstraps the cluster": func(t *testing.T) (*simulation, *fakeNode) {
 			s := newSimulation(t)
-			for i, n := range s.nodes {
-				n.crashServerAt(historyA, int64(10+i))
-				s.runAction(n.name, "start")
-				n.role = "Unpromoted"
-			}
+			s.startAfterCrash()
 			return s, s.node("db3")
 		},
 		"started by an operator": func(t *testing.T) (*simulation, *fakeNode) {

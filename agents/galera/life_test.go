@@ -203,11 +203,7 @@ func TestClusterStopsDuringJoin(t *testing.T) {
 // Between the election of db3 and its promotion, db1 publishes a later position. So db3 must not bootstrap.
 func TestPromoteDecidesAgain(t *testing.T) {
 	s := newSimulation(t)
-	for i, n := range s.nodes {
-		n.crashServerAt(historyA, int64(10+i))
-		s.runAction(n.name, "start")
-		n.role = "Unpromoted"
-	}
+	s.startAfterCrash()
 	if s.attrs["db3"]["galera-bootstrap"] != historyA+":12" {
 		t.Fatalf("db3 was not elected:\n%s", s)
 	}

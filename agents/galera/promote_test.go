@@ -15,11 +15,7 @@ func TestPromoteDecidesAfterArbitratorStops(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newSimulation(t)
-			for i, n := range s.nodes {
-				n.crashServerAt(historyA, int64(10+i))
-				s.runAction(n.name, "start")
-				n.role = "Unpromoted"
-			}
+			s.startAfterCrash()
 			s.attrs["db1"]["galera-arbitrator"] = "true"
 			begin := s.now
 			s.beforeStatus = func() {

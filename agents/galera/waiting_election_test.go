@@ -47,11 +47,7 @@ func TestElectionWithoutNodeThatCannotStart(t *testing.T) {
 // chosen node may bootstrap.
 func TestOperatorsChoiceDuringElection(t *testing.T) {
 	s := newSimulation(t)
-	for i, n := range s.nodes {
-		n.crashServerAt(historyA, int64(10+i))
-		s.runAction(n.name, "start")
-		n.role = "Unpromoted"
-	}
+	s.startAfterCrash()
 	if s.attrs["db3"]["galera-bootstrap"] != historyA+":12" {
 		t.Fatalf("db3 was not elected:\n%s", s)
 	}
@@ -68,11 +64,7 @@ func TestOperatorsChoiceDuringElection(t *testing.T) {
 // On a slow winner, the monitors of the peers run between all steps of the promotion.
 func TestPeersDoNotUndoBootstrapOfSlowWinner(t *testing.T) {
 	s := newSimulation(t)
-	for i, n := range s.nodes {
-		n.crashServerAt(historyA, int64(10+i))
-		s.runAction(n.name, "start")
-		n.role = "Unpromoted"
-	}
+	s.startAfterCrash()
 	s.duringUpdate = func() { s.runAction("db1", "monitor") }
 	if code, reason := s.runAction("db3", "promote"); code != ocf.Success || !s.node("db3").running {
 		t.Errorf("promote on db3: %v %s; want it to bootstrap:\n%s", code, reason, s)
@@ -178,5 +170,14 @@ func TestLateElectionResultIsDeleted(t *testing.T) {
 		if got := s.attrs["db1"]["galera-bootstrap"]; got != left {
 			t.Errorf("db1, which is promoted, has galera-bootstrap=%q, want %q", got, left)
 		}
+	}
+}
+
+// startAfterCrash crashes the servers at rising positions, and starts the resource on all nodes. So the last node is elected.
+func (s *simulation) startAfterCrash() {
+	for i, n := range s.nodes {
+		n.crashServerAt(historyA, int64(10+i))
+		s.runAction(n.name, "start")
+		n.role = "Unpromoted"
 	}
 }
